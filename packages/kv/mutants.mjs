@@ -19,6 +19,7 @@ const coordination = (test) => ({ file: 'src/client/locks/coordination.slow.test
 const waiters = (test) => ({ file: 'src/client/locks/waiters.slow.test.ts', test });
 const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test });
 const job = (test) => ({ file: 'src/jobs/queue/define-job.slow.test.ts', test });
+const heldAhead = (test) => ({ file: 'src/jobs/queue/job-lock.test.ts', test });
 const attempts = (test) => ({ file: 'src/jobs/once/once-attempts.slow.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.slow.test.ts', test });
 const leaseClock = (test) => ({ file: 'src/node/lease-clock.test.ts', test });
@@ -1826,17 +1827,73 @@ export const mutants = [
     name: 'a worker that takes only the runs of its own callers',
     rule: 'a run ends as long as some process defines its job',
     file: 'src/jobs/queue/job-worker.ts',
-    find: 'if (!run || isOver) {',
-    replace: 'if (!run || isOver || this.#calls.size === 0) {',
+    find: 'if (isOver) {',
+    replace: 'if (isOver || this.#calls.size === 0) {',
     killedBy: job('after a crash'),
   },
   {
     name: 'a worker that takes only the runs of its own callers, in random runs',
     rule: 'a run ends as long as some process defines its job',
     file: 'src/jobs/queue/job-worker.ts',
-    find: 'if (!run || isOver) {',
-    replace: 'if (!run || isOver || this.#calls.size === 0) {',
+    find: 'if (isOver) {',
+    replace: 'if (isOver || this.#calls.size === 0) {',
     killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' },
+  },
+  {
+    name: 'a lock that is held ahead for ever, in random runs',
+    rule: 'a lock that is held ahead is taken or released',
+    file: 'src/jobs/queue/job-lock.ts',
+    find: '    if (!ahead) return;\n',
+    replace: '    if (!ahead || ahead.controller) return;\n',
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'a worker that stops in a backlog' },
+  },
+  {
+    name: 'a lock that is held ahead while the watch stalls',
+    rule: 'a lock that is held ahead is taken or released',
+    file: 'src/jobs/queue/job-lock.ts',
+    find: 'const heldAheadMs = 200;',
+    replace: 'const heldAheadMs = 200_000;',
+    killedBy: heldAhead('whose watch stalls'),
+  },
+  {
+    name: 'a lock that is held ahead for an empty queue',
+    rule: 'a lock that is held ahead is taken or released',
+    file: 'src/jobs/queue/job-worker.ts',
+    find: '      this.#lock.releaseAhead();\n      await this.#untilNews(deferMs);',
+    replace: '      await this.#untilNews(deferMs);',
+    killedBy: heldAhead('the next run is deleted'),
+  },
+  {
+    name: 'a lock that is held ahead by a worker that has stopped',
+    rule: 'a lock that is held ahead is taken or released',
+    file: 'src/jobs/queue/job-worker.ts',
+    find: '    this.#lock.releaseAhead();\n    this.#cancelBacklogWarning();',
+    replace: '    this.#cancelBacklogWarning();',
+    killedBy: heldAhead('signal fires'),
+  },
+  {
+    name: 'a lock that is held ahead after an error',
+    rule: 'a lock that is held ahead is taken or released',
+    file: 'src/jobs/queue/job-worker.ts',
+    find: '      this.#lock.releaseAhead();\n      if (run.isOver',
+    replace: '      if (run.isOver',
+    killedBy: heldAhead('previous run is refused'),
+  },
+  {
+    name: 'a holder that takes its own deletion for a loss',
+    rule: 'the signal of a task that has ended names no loss',
+    file: 'src/client/locks/contender.ts',
+    find: '    this.#isLeaving = true;\n',
+    replace: '    this.#isLeaving = false;\n',
+    killedBy: heldAhead('a long task of a backlog'),
+  },
+  {
+    name: "a record's lease that the server does not bind",
+    rule: 'a deleted record leaves no lease behind',
+    file: 'src/node/record-leases.ts',
+    find: 'lease !== 0n && !isTtlLease(lease)',
+    replace: 'lease !== 0n && isTtlLease(lease)',
+    killedBy: { file: 'src/jobs/requests.test.ts', test: 'deleted by its key' },
   },
   {
     name: 'the end of an attempt that is forgotten with its lock',

@@ -44,6 +44,15 @@ export async function startWorkers() {
   return { store, observer, worker, block, blockingWorkers };
 }
 
+/** A store, and a worker whose backend the test changes. */
+export async function startWith(change: (backend: Backend) => Partial<Backend>) {
+  const { store, observer } = await startWorkers();
+  const { backend, clock } = partsOf(store.client()).context;
+  const kv = withJobs(new KvClient({ ...backend, ...change(backend) }, undefined, clock));
+  await store.advance(5_000);
+  return { store, observer, kv };
+}
+
 /** Resolves to the result or the error, so that a rejection is handled from the start. */
 export function settled<T>(call: Promise<T>): Promise<unknown> {
   return call.catch((error: unknown) => error);

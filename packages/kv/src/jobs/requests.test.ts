@@ -3,29 +3,19 @@ import { describe, expect, jest, test } from '@jest/globals';
 import { seededRandom } from '@synod/simulator';
 import { blocksOf } from '../../test/blocks.js';
 import { gate, startCluster } from '../../test/cluster.js';
-import { startWorkers } from '../../test/workers.js';
+import { startWith, startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../protocol/api.js';
-import { KvClient, partsOf } from '../client/kv-client.js';
+import { partsOf } from '../client/kv-client.js';
 import { retireJob, retryRun } from './admin/commands.js';
-import { withJobs } from './client-jobs.js';
 import { keysOf, rangeOf } from '../protocol/requests.js';
 import { defineJob } from '../define-job.js';
 import { EtcdError } from '../protocol/errors.js';
 import { listRuns } from '../list-runs.js';
-import { isTtlLease, type Backend } from '../protocol/protocol.js';
+import { isTtlLease } from '../protocol/protocol.js';
 import { runOnce } from '../run-once.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 import { newRecord, withStart } from './attempts.js';
-
-/** A store, and a worker whose backend the test changes. */
-async function startWith(change: (backend: Backend) => Partial<Backend>) {
-  const { store, observer } = await startWorkers();
-  const { backend, clock } = partsOf(store.client()).context;
-  const kv = withJobs(new KvClient({ ...backend, ...change(backend) }, undefined, clock));
-  await store.advance(5_000);
-  return { store, observer, kv };
-}
 
 test('a run of a busy job reads nothing, and its caller waits for four round trips', async () => {
   const { store, worker } = await startWorkers();
@@ -44,7 +34,7 @@ test('a run of a busy job reads nothing, and its caller waits for four round tri
   expect(Math.floor((ended - began) / 20)).toBe(4);
 });
 
-test('a worker with a backlog takes three round trips for each run, because it does not await its release', async () => {
+test('a worker with a backlog takes two round trips for each run', async () => {
   const { store, worker } = await startWorkers();
   const { kv, faults, requests } = worker();
   const { clock } = partsOf(kv).context;
@@ -56,7 +46,7 @@ test('a worker with a backlog takes three round trips for each run, because it d
   const first = starts[9]!;
   const last = starts[29]!;
   const perRun = { roundTrips: (last.time - first.time) / 20 / 20, requests: (last.requests - first.requests) / 20 };
-  expect(perRun).toEqual({ roundTrips: 3, requests: 5 });
+  expect(perRun).toEqual({ roundTrips: 2, requests: 5 });
 });
 
 // A server syncs once for each block.
@@ -84,9 +74,12 @@ describe.each(['embedded', 'remote'])('with a client that is %s', (kind) => {
     expect(blocks).toEqual([['bind', 'leaseGrant', 'txn'], ['lockLeave', 'txn'], ['lockJoin'], ['txn']]);
   });
 
-  test('a run of a backlog takes three syncs', async () => {
+  test('a run of a backlog takes two syncs', async () => {
     const blocks = await blocksOfOneRun((run, ids) => Promise.all(ids.map(run)));
-    expect(blocks).toEqual([['bind', 'leaseGrant', 'txn'], ['lockJoin', 'lockLeave'], ['txn']]);
+    expect(blocks).toEqual([
+      ['bind', 'leaseGrant', 'lockJoin', 'txn'],
+      ['lockLeave', 'txn'],
+    ]);
   });
 });
 

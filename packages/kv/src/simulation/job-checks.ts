@@ -79,9 +79,10 @@ export class JobChecks {
     return this.#endsOf(run).some(({ end }) => end!.state === 'failed');
   }
 
-  /** The keys of the runs that have not ended. */
-  get openRuns(): string[] {
-    const prefixes = Object.keys(jobDefinitions).map((job) => keysOfJob(job).open);
+  /** The keys of the runs that have not ended, and of the contenders for the jobs' locks, which must end with them. */
+  get openKeys(): string[] {
+    const jobs = Object.keys(jobDefinitions).map(keysOfJob);
+    const prefixes = jobs.flatMap(({ open, lock }) => [open, `${lock}/`]);
     return [...this.#truth.keys.keys()].filter((key) => prefixes.some((prefix) => key.startsWith(prefix)));
   }
 

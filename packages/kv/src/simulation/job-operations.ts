@@ -5,6 +5,8 @@ import type { JobOptions } from '../jobs/api.js';
 import { recordTtl } from './operations.js';
 
 export const jobWorkers = 3;
+/** The worker whose jobs have a `signal` (see `RunPlan.stopsCaller`). */
+export const stoppableWorker = 0;
 
 /** The two jobs that every worker defines. One name is a prefix of the other, to test that their keys stay apart. */
 export const jobDefinitions = {
@@ -30,6 +32,11 @@ export interface RunPlan {
   readonly holdMs: number;
   /** The task reads neither its signal nor its token. */
   readonly isBlind: boolean;
+  /**
+   * The caller fires its worker's signal just after it has the result. Its client lives on, so a lock that the worker
+   * keeps would never expire.
+   */
+  readonly stopsCaller?: boolean;
 }
 
 const troubles = ['cut', 'delay', 'repeat', 'stall', 'reset', 'crash', 'close', 'close'] as const;
@@ -80,6 +87,29 @@ export function drawJobOperations(random: Random, moments: readonly number[]): T
       const at = start + 3_000 * random();
       operations.push({ at, type: 'job-trouble', worker: worker(), trouble: oneOf(troubles), ms, forMs });
     }
+  }
+  return operations;
+}
+
+/**
+ * Draws a backlog of short runs at the time `at`, whose worker stops after one of them, and may meet a fault before
+ * that. Its messages take different times, so that it often holds the job's lock ahead while it waits for its watch
+ * (see jobs/queue/job-lock.ts).
+ */
+export function drawBacklog(random: Random, at: number): Timed<JobOperation>[] {
+  const worker = stoppableWorker;
+  const count = 6;
+  const stopsAfter = drawIndex(random, count);
+  const operations: Timed<JobOperation>[] = [
+    { at, type: 'job-trouble', worker, trouble: 'delay', ms: 30, forMs: 3_000 },
+  ];
+  for (let index = 0; index < count; index++) {
+    const plan: RunPlan = { job: 'ticks', run: `backlog/${index}`, behaviours: [], holdMs: 0, isBlind: false };
+    operations.push({ at, type: 'job-run', worker, ...plan, stopsCaller: index === stopsAfter });
+  }
+  if (random() < 0.5) {
+    const trouble = troubles[drawIndex(random, troubles.length)]!;
+    operations.push({ at: at + 1_500 * random(), type: 'job-trouble', worker, trouble, ms: 100, forMs: 1_000 });
   }
   return operations;
 }

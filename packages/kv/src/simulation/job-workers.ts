@@ -2,17 +2,18 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { SimulationControls } from '@synod/simulator';
 import { partsOf } from '../client/kv-client.js';
 import { sleepUnless } from '../common/signals.js';
-import { sleep } from '../common/clock.js';
+import { after, sleep } from '../common/clock.js';
 import { hasCode, isTransient } from '../protocol/errors.js';
 import type { Job, JobContext } from '../jobs/api.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
 import { retryRun } from '../jobs/admin/commands.js';
 import { keysOfJob } from '../protocol/job-keys.js';
 import { JobChecks, type Start } from './job-checks.js';
-import { jobDefinitions, jobWorkers, type JobName, type JobOperation, type RunPlan } from './job-operations.js';
+import { jobDefinitions, jobWorkers, stoppableWorker } from './job-operations.js';
+import type { JobName, JobOperation, RunPlan } from './job-operations.js';
 import type { Client, Workload } from './workload.js';
 
-/** A process that has died in a task is started again after this time. */
+/** A process that has died in a task, or has stopped after one, is replaced after this time. */
 const restartMs = 500;
 const plannedFailure = new Error('the task has failed');
 
@@ -22,11 +23,13 @@ interface Worker extends Client {
   readonly name: string;
   readonly jobs: ReadonlyMap<JobName, Job<number>>;
   readonly startedAt: number;
+  readonly stop: AbortController;
   /** The runs that this worker has asked for, in order. */
   readonly calls: RunPlan[];
   /** How many of this worker's calls of `run` have not ended. */
   openCalls: number;
   hasCrashed: boolean;
+  /** Whether its client closes, or its jobs' signal has fired. */
   isClosing: boolean;
 }
 
@@ -52,17 +55,18 @@ export class JobWorkers {
     for (let index = 0; index < jobWorkers; index++) this.#start(index);
   }
 
-  /** The latest client of each worker, and that of the operator if there is one. */
+  /** The clients of all workers so far, and that of the operator if there is one. */
   get clients(): Client[] {
-    return this.#operator ? [...this.#current, this.#operator] : [...this.#current];
+    const workers = [...this.#all.values()];
+    return this.#operator ? [...workers, this.#operator] : workers;
   }
 
-  /** Names the runs, workers and retries that the simulation must still wait for after the faults have ended. */
+  /** Names the runs, locks, workers and retries that the simulation must still wait for after the faults have ended. */
   get unfinished(): string[] {
     const busy = [...this.#all.values()].filter((worker) => worker.process.isAlive && worker.openCalls > 0);
     const away = this.#current.filter(({ process, isClosing }) => isClosing || !process.isAlive);
     const retries = this.#openRetries > 0 ? ['a retry'] : [];
-    return [...this.#checks.openRuns, ...[...busy, ...away].map(({ name }) => name), ...retries];
+    return [...this.#checks.openKeys, ...[...busy, ...away].map(({ name }) => name), ...retries];
   }
 
   operate(operation: JobOperation): void {
@@ -106,11 +110,13 @@ export class JobWorkers {
     const name = `w${this.#all.size}`;
     const jobs = new Map<JobName, Job<number>>();
     const state = { startedAt: this.#simulation.now, openCalls: 0, hasCrashed: false, isClosing: false };
-    const worker: Worker = { ...client, index, name, jobs, calls: [], ...state };
+    const stop = new AbortController();
+    const signal = index === stoppableWorker ? stop.signal : undefined;
+    const worker: Worker = { ...client, index, name, jobs, stop, calls: [], ...state };
     const definer = new ClientJobs(client.kv, partsOf(client.kv), name);
     for (const [job, options] of Object.entries(jobDefinitions) as [JobName, (typeof jobDefinitions)[JobName]][]) {
       const task = (context: JobContext): Promise<number> => this.#task(worker, job, context);
-      jobs.set(job, definer.defineJob(job, task, options));
+      jobs.set(job, definer.defineJob(job, task, { ...options, signal }));
     }
     this.#current[index] = worker;
     this.#all.set(name, worker);
@@ -129,9 +135,18 @@ export class JobWorkers {
     this.#end(worker, downMs);
   }
 
+  #stop(worker: Worker): void {
+    if (worker.isClosing) return;
+    worker.isClosing = true;
+    worker.stop.abort();
+    this.#simulation.after(restartMs, () => this.#start(worker.index));
+  }
+
   #end(worker: Worker, downMs: number): void {
     if (!worker.process.isAlive) return;
     worker.process.crash();
+    // A worker that has stopped already has a successor.
+    if (worker.stop.signal.aborted) return;
     this.#simulation.after(downMs, () => this.#start(worker.index));
   }
 
@@ -145,6 +160,7 @@ export class JobWorkers {
       this.#workload.check(() => this.#checks.resolved(plan, result));
       this.#workload.check(() => invariant(result.ran || plan.run !== 'healed', 'a job runs after healing'));
       this.#workload.count(result.ran ? 'job done' : 'job left to others');
+      if (plan.stopsCaller) after(worker.process, 1, () => this.#stop(worker));
     } catch (error) {
       const isCancelled = worker.isClosing && hasCode(error, 'cancelled');
       const isRight = isCancelled || !worker.process.isAlive || this.#checks.hasFailed(plan);

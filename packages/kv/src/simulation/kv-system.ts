@@ -14,7 +14,7 @@ import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 import { ceilings } from './failures.js';
-import { drawJobOperations, jobOperationTypes, type JobOperation } from './job-operations.js';
+import { drawBacklog, drawJobOperations, jobOperationTypes, type JobOperation } from './job-operations.js';
 import { JobWorkers } from './job-workers.js';
 import {
   drawCopies,
@@ -103,7 +103,8 @@ export const kvSystem: System = {
       const lastAt = Math.max(...operations.map(({ at }) => at));
       const schedules = drawScheduleOperations(seededRandom(seed, 'schedules'), Math.max(0, lastAt));
       const counts = drawCounts(seededRandom(seed, 'counts'), draw.scaled, operations);
-      return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules, ...counts];
+      const backlog = drawBacklog(seededRandom(seed, 'backlog'), momentOfOthers());
+      return [...operations, ...[...jobs, ...backlog].filter(({ at }) => at <= lastAt), ...schedules, ...counts];
     });
     // Drop the faults of workers that would begin after the healing, when the checks excuse no failure. Calls may still
     // come then.
@@ -241,7 +242,7 @@ class Run implements RunningSystem<Operation> {
     // Wait until the living clients have finished. The locks of dead clients expire, or `janitor` removes them.
     const open = (): unknown[] => this.#openOperations();
     await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
-    await this.#untilNone('every run of a job ends', () => this.#jobs.unfinished, janitor);
+    await this.#untilNone('every run of a job ends, and its lock is free', () => this.#jobs.unfinished, janitor);
     await this.#untilNone('a released lock is free', () => this.#keysLike(lockKey), janitor);
     await this.#callAfterHealing(intact, janitor);
     await this.#untilNone('a schedule ticks', () => this.#schedules.unfinished, janitor);

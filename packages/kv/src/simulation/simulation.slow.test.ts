@@ -10,6 +10,7 @@ async function simulate(from: number, to: number) {
 }
 
 const isOfSchedule = (operation: object) => 'type' in operation && String(operation.type).startsWith('schedule-');
+const isOfJob = (operation: object) => 'type' in operation && String(operation.type).startsWith('job-');
 const isCount = (operation: object) => 'type' in operation && operation.type === 'count';
 
 /** For seeds that are chosen for their timing, which the requests of further clients would shift. */
@@ -104,6 +105,15 @@ test('every tick of a schedule is run or reported, through crashes, outages and 
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter(isOfSchedule);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });
+    expect(violation?.message).toBeUndefined();
+  }
+}, 300_000);
+
+test('(large) a worker that stops in a backlog leaves the lock of its job to the others', async () => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const plan = kvSystem.plan(seed);
+    const operations = plan.operations.filter(isOfJob);
+    const { violation } = await Tape.of(kvSystem, { ...plan, faults: [], operations });
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);

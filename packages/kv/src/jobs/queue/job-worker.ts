@@ -7,6 +7,7 @@ import type { RunRecord } from '../attempts.js';
 import { isAttended } from './attendance.js';
 import type { Definition } from '../definition.js';
 import { JobWarnings } from '../job-warnings.js';
+import { JobLock } from './job-lock.js';
 import { OpenRuns, type OpenRun } from './open-runs.js';
 import { untilResumed } from '../pause.js';
 import { QueuedRun, type OwnAttempt } from './queued-run.js';
@@ -46,6 +47,7 @@ export class JobWorker<T> {
   readonly #order: TickOrder;
   readonly #open: OpenRuns;
   readonly #runs: RunQueue;
+  readonly #lock: JobLock;
   /** The calls that wait, by the id of their run, oldest first. */
   readonly #calls = new Map<string, Set<RunCall<T>>>();
   /** The run of the latest attempt. It may have ended. */
@@ -74,6 +76,7 @@ export class JobWorker<T> {
       refused: (error) => this.warnings.refused(error),
     });
     this.#runs = new RunQueue(store, job, (limits) => this.#isOldestAttended(limits));
+    this.#lock = new JobLock(store, job);
     void this.#open.follow();
     void this.#work();
   }
@@ -122,20 +125,30 @@ export class JobWorker<T> {
   }
 
   async #work(): Promise<void> {
-    const { clock, draining } = this.#store.context;
+    const { draining } = this.#store.context;
     while (!draining.aborted) {
       const run = this.#open.oldest;
-      // The watch may not have shown yet that the last run is over.
+      // The watch may not have shown yet that the last run is over. A lock that is held ahead waits for that.
       const isOver = run !== undefined && run === this.#current?.open && this.#current.isOver;
-      if (!run || isOver) {
+      if (isOver) {
         await this.#untilNews();
         continue;
       }
-      const deferMs = this.#hasAskedForRun ? 0 : run.seenAt + timing.deferMs - clock.now();
-      if (deferMs >= 1) await this.#untilNews(deferMs);
-      else await this.#attempt(run);
+      const deferMs = run ? this.#deferMsOf(run) : Infinity;
+      if (run && deferMs < 1) {
+        await this.#attempt(run);
+        continue;
+      }
+      this.#lock.releaseAhead();
+      await this.#untilNews(deferMs);
     }
+    this.#lock.releaseAhead();
     this.#cancelBacklogWarning();
+  }
+
+  /** How much longer this worker leaves a run to the others. */
+  #deferMsOf({ seenAt }: OpenRun): number {
+    return this.#hasAskedForRun ? 0 : seenAt + timing.deferMs - this.#store.context.clock.now();
   }
 
   async #attempt(open: OpenRun): Promise<void> {
@@ -147,6 +160,7 @@ export class JobWorker<T> {
       await run.makeAttempt();
       if (run.wasStartRefused) await this.#waitOutPause(open);
     } catch (error) {
+      this.#lock.releaseAhead();
       if (run.isOver || draining.aborted) return;
       if (!isTransient(error)) this.warnings.refused(error);
       await sleepUnless(clock, pauseAfter(error), draining);
@@ -170,7 +184,16 @@ export class JobWorker<T> {
       attempted: (id: string, own: OwnAttempt<T>): void => this.#attempted(id, own),
       ended: (id: string, record: RunRecord): void => this.#calls.get(id)?.forEach((call) => call.end(record)),
     };
-    return new QueuedRun({ store: this.#store, job: this.#job, listener, warnings: this.warnings }, open);
+    const parts = { store: this.#store, job: this.#job, listener, warnings: this.warnings, lock: this.#lock };
+    return new QueuedRun({ ...parts, isNextRunDue: () => this.#isNextRunDue }, open);
+  }
+
+  /** Whether the second run in the queue will be attempted without delay once it is the oldest. */
+  get #isNextRunDue(): boolean {
+    const { clock, draining } = this.#store.context;
+    const { next } = this.#open;
+    if (!next || draining.aborted) return false;
+    return this.#calls.has(next.id) || next.seenAt + timing.deferMs <= clock.now();
   }
 
   /** Only the first caller gets the task's value, so that at most one has `ran: true`. */

@@ -10,7 +10,6 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, Operation } from '../../protocol/api.js';
 import type { Contender } from '../../client/locks/contender.js';
-import { acquire } from '../../client/locks/lock.js';
 import { sleepUnless } from '../../common/signals.js';
 import { Attempt, type AttemptOptions, type Hold, type Result, type Run, type TaskEnd } from '../attempt.js';
 import { attemptOf, endingOf, openAttemptOf, parseRecord, withEnding, withoutRunner, withStart } from '../attempts.js';
@@ -19,6 +18,7 @@ import type { Ending, EndState, RunRecord } from '../attempts.js';
 import { subjectOf, type Definition } from '../definition.js';
 import { GuardedRecord } from '../guarded-record.js';
 import type { JobWarnings } from '../job-warnings.js';
+import type { JobLock } from './job-lock.js';
 import type { OpenRun } from './open-runs.js';
 import type { RecordStore, Try } from '../record-store.js';
 import type { ExtraClauses } from './run-queue.js';
@@ -46,6 +46,9 @@ export interface RunParts<T> {
   readonly job: Definition<T>;
   readonly listener: RunListener<T>;
   readonly warnings: JobWarnings;
+  readonly lock: JobLock;
+  /** Whether another run waits behind this one, and the worker will attempt it as soon as this one has ended. */
+  readonly isNextRunDue: () => boolean;
 }
 
 export class QueuedRun<T> implements Run<T> {
@@ -65,24 +68,25 @@ export class QueuedRun<T> implements Run<T> {
   readonly #job: Definition<T>;
   readonly #listener: RunListener<T>;
   readonly #warnings: JobWarnings;
-  /**
-   * Cancels the latest attempt. Aborting ends the wait for the lock, or fires the task's signal if the lock is held.
-   */
-  #controller = new AbortController();
+  readonly #lock: JobLock;
+  readonly #isNextRunDue: () => boolean;
+  /** Cancels the latest attempt (see `LockRequest`). Undefined before the first one. */
+  #controller: AbortController | undefined;
   #hasHeldLock = false;
 
-  constructor({ store, job, listener, warnings }: RunParts<T>, open: OpenRun) {
+  constructor({ store, job, listener, warnings, lock, isNextRunDue }: RunParts<T>, open: OpenRun) {
     this.open = open;
     this.subject = subjectOf(job.name, open.id);
     this.#store = store;
     this.#job = job;
     this.#listener = listener;
     this.#warnings = warnings;
+    this.#lock = lock;
+    this.#isNextRunDue = isNextRunDue;
   }
 
   /** Makes one attempt. A lost lock is not an error here, because the next attempt continues from the stored record. */
   async makeAttempt(): Promise<void> {
-    this.#controller = new AbortController();
     this.wasStartRefused = false;
     const attempt = new Attempt(this.#store, this, {
       blindTaskIsDoneAfter: 'anySignal',
@@ -132,11 +136,11 @@ export class QueuedRun<T> implements Run<T> {
   giveUp(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#controller.abort(new SynodError('cancelled', `${this.subject} is no longer queued`));
+    this.#controller?.abort(new SynodError('cancelled', `${this.subject} is no longer queued`));
   }
 
   stopTask(reason: unknown): void {
-    this.#controller.abort(reason);
+    this.#controller?.abort(reason);
   }
 
   #limit(): AttemptOptions['limit'] {
@@ -146,15 +150,15 @@ export class QueuedRun<T> implements Run<T> {
       return { ms: stuckAfterMs, isStuck: true, onExceeded: () => this.#warnings.ranForAnHour(this.open.id) };
     }
     const onExceeded = (): void => {
-      this.#controller.abort(new SynodError('deadline', `the attempt has exceeded its limitMs of ${limitMs}`));
+      this.#controller?.abort(new SynodError('deadline', `the attempt has exceeded its limitMs of ${limitMs}`));
     };
     return { ms: limitMs, isStuck: false, onExceeded };
   }
 
   acquire(): Promise<Contender> {
-    const { context, holder } = this.#store;
-    const options = { ttl: this.#job.ttl, signal: this.#controller.signal, timeoutMs: Infinity, value: holder };
-    return acquire(context, this.#job.keys.lock, options, context.draining);
+    const { controller, acquired } = this.#lock.request();
+    this.#controller = controller;
+    return acquired;
   }
 
   recordUnder(guard: Condition): GuardedRecord {
@@ -215,7 +219,7 @@ export class QueuedRun<T> implements Run<T> {
    * then shows the run as ended in this `state`.
    */
   async #end(hold: Hold, settled: RunRecord, state: EndState): Promise<boolean> {
-    const { held, record } = hold;
+    const { contender, held, record } = hold;
     const { id, place } = this.open;
     const key = this.#job.keys.ended + id;
     const value = { order: place, ...settled, completedBy: undefined, end: { state, at: this.#store.now } };
@@ -224,18 +228,26 @@ export class QueuedRun<T> implements Run<T> {
     // A worker that has lost the lock may just have noted in the record that its task is done. So fail the run only if
     // the record is unchanged.
     if (state === 'failed') conditions.push({ key: record.key, modRevision: Number(record.stored?.modRevision ?? 0) });
+    // With a backlog, the end also releases the lock, so that the request for the next one can follow it at once. A
+    // separate release could overtake the end, whose guard would then fail. After a wait behind another worker, that
+    // worker is probably next anyway, and gets an equal chance.
+    const goesAhead = this.#store.canPipeline && !contender.wasBlocked && this.#isNextRunDue();
+    const release = goesAhead ? [contender.deletion()] : [];
     const commit = {
       conditions,
       writes: (lease: bigint | undefined): Operation[] => [
         { delete: record.key },
         { put: key, value, lease },
         ...asLast.writes,
+        ...release,
       ],
       keep: this.#job.keep,
       isPipelined: this.#store.canPipeline,
       reads: [key],
     };
-    const [stored] = await this.#request(hold, (limits) => this.#store.commit(commit, limits));
+    const committed = this.#request(hold, (limits) => this.#store.commit(commit, limits));
+    if (goesAhead) this.#lock.requestAhead();
+    const [stored] = await committed;
     if (!stored) return false;
     this.isOver = true;
     const ended = parseRecord(stored.value.toString());
