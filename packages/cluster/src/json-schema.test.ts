@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { readCluster } from './index.js';
 import { clusterJsonSchema } from './json-schema.js';
 
-const published = JSON.parse(readFileSync('cluster.schema.json', 'utf8')) as object;
+const published = JSON.parse(readFileSync(new URL('../cluster.schema.json', import.meta.url), 'utf8')) as object;
 
 test('the published file is current (npm run build && npm run schema)', () => {
   expect(published).toEqual(clusterJsonSchema());
