@@ -750,8 +750,8 @@ export const mutants = [
     name: 'a transaction that writes on one server only',
     rule: 'every write goes through the log',
     file: 'src/node/kv-node.ts',
-    find: "      if (!isRead('txn', request)) return this.#submit('txn', request, options);\n",
-    replace: '',
+    find: "      if (!isRead('txn', request)) {",
+    replace: "      if (!isRead('txn', request) && request.compare.length < 0) {",
     killedBy: consistency('goes through the log'),
   },
   {
@@ -1844,7 +1844,7 @@ export const mutants = [
     rule: 'a lock that is held ahead is taken or released',
     file: 'src/jobs/queue/job-lock.ts',
     find: '    if (!ahead) return;\n',
-    replace: '    if (!ahead || ahead.controller) return;\n',
+    replace: '    if (!ahead || heldAheadMs > 0) return;\n',
     killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'a worker that stops in a backlog' },
   },
   {
@@ -1861,7 +1861,7 @@ export const mutants = [
     file: 'src/jobs/queue/job-worker.ts',
     find: '      this.#lock.releaseAhead();\n      await this.#untilNews(deferMs);',
     replace: '      await this.#untilNews(deferMs);',
-    killedBy: heldAhead('the next run is deleted'),
+    killedBy: heldAhead('the queue is empty'),
   },
   {
     name: 'a lock that is held ahead by a worker that has stopped',
@@ -1878,14 +1878,6 @@ export const mutants = [
     find: '      this.#lock.releaseAhead();\n      if (run.isOver',
     replace: '      if (run.isOver',
     killedBy: heldAhead('previous run is refused'),
-  },
-  {
-    name: 'a holder that takes its own deletion for a loss',
-    rule: 'the signal of a task that has ended names no loss',
-    file: 'src/client/locks/contender.ts',
-    find: '    this.#isLeaving = true;\n',
-    replace: '    this.#isLeaving = false;\n',
-    killedBy: heldAhead('a long task of a backlog'),
   },
   {
     name: "a record's lease that the server does not bind",

@@ -3,7 +3,7 @@
 // request cannot bring its key back.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Holding, LockOptions, Operation, Value } from '../../protocol/api.js';
+import type { Condition, Holding, LockOptions, Value } from '../../protocol/api.js';
 import { after, sleep } from '../../common/clock.js';
 import { contenderKeyOf, type JoinResponse } from '../../protocol/lock-calls.js';
 import type { BackendOptions } from '../../protocol/protocol.js';
@@ -76,8 +76,6 @@ export class Contender {
   /** The caller's signal has fired, or the client has closed. */
   #isToldToStop = false;
   #hasHeld = false;
-  /** Whether the holder has asked for `deletion`, so that the loss of its key is no news. */
-  #isLeaving = false;
   #token = 0;
 
   constructor(context: ClientContext, name: string, options: LockOptions) {
@@ -232,15 +230,6 @@ export class Contender {
     return this.#context.cleanups.briefly(this.#lease.revoke(), awaitsRepeats);
   }
 
-  /**
-   * Returns the operation by which the holder's last guarded transaction passes the lock on. `release` must still
-   * follow, to end the lease, and in case that transaction fails.
-   */
-  deletion(): Operation {
-    this.#isLeaving = true;
-    return { delete: this.#key };
-  }
-
   get #key(): string {
     return contenderKeyOf(this.#name, this.#lease.id);
   }
@@ -347,10 +336,9 @@ export class Contender {
     const { backend, clock } = this.#context;
     const { signal } = this.#lease;
     const keys = keysOf(this.#key);
-    while (!signal.aborted && !this.#isLeaving) {
+    while (!signal.aborted) {
       try {
         const response = await backend.call('range', rangeOf(keys), { signal });
-        if (this.#isLeaving) return;
         const [kv] = response.kvs;
         const isIntact = kv?.createRevision === BigInt(this.#token) && kv.lease === this.#lease.id;
         if (isIntact) await untilChanged(backend, keys, revisionOf(response), signal);

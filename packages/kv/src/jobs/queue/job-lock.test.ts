@@ -3,6 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { gate } from '../../../test/cluster.js';
 import { settled, startWith, startWorkers } from '../../../test/workers.js';
 import { defineJob } from '../../define-job.js';
+import type { FullKv } from '../../protocol/api.js';
 import { EtcdError } from '../../protocol/errors.js';
 import type { Backend } from '../../protocol/protocol.js';
 import { pauseJob, resumeJob } from '../admin/commands.js';
@@ -12,9 +13,9 @@ const lock = 'run-once/job-lock/mail';
 
 /**
  * A worker that has ended the run `a`, and holds the lock ahead for `b`. Its watch shows that end only after
- * `resumeWatch`.
+ * `resumeWatch`, and no other deletion either.
  */
-async function holdingAhead() {
+async function holdingAhead(duringTask: (observer: FullKv) => unknown = () => {}) {
   const watchResumed = gate();
   const { store, observer, kv } = await startWith((backend) => ({
     async *watch(...args) {
@@ -26,7 +27,10 @@ async function holdingAhead() {
     },
   }));
   const stop = new AbortController();
-  const task = jest.fn(({ token }: JobContext) => token);
+  const task = jest.fn(async ({ token }: JobContext) => {
+    await duringTask(observer);
+    return token;
+  });
   const job = defineJob(kv, 'mail', task, { signal: stop.signal });
   await store.advance(100);
   const [first, second] = [job.run('a'), settled(job.run('b'))];
@@ -34,7 +38,7 @@ async function holdingAhead() {
   await store.advance(10);
   const ahead = await observer.holder(lock);
   expect(task).toHaveBeenCalledTimes(1);
-  expect(ahead!.createRevision).toBeGreaterThan(task.mock.results[0]!.value as number);
+  expect(ahead!.createRevision).toBeGreaterThan(task.mock.calls[0]![0].token);
   return { store, observer, kv, stop, task, second, ahead: ahead!, resumeWatch: () => watchResumed.open() };
 }
 
@@ -68,6 +72,13 @@ test.each([
   await happen(held);
   await held.store.advance(20);
   expect(await held.observer.list(`${lock}/`)).not.toContainEqual(expect.objectContaining({ key: held.ahead.key }));
+});
+
+test('a lock that is held ahead is released at once when the queue is empty', async () => {
+  const { store, observer, resumeWatch } = await holdingAhead((kv) => kv.delete('run-once/open/mail/b'));
+  resumeWatch();
+  await store.advance(20);
+  expect(await observer.list('run-once/job-lock/')).toEqual([]);
 });
 
 test('a run that was paused under a lock that is held ahead starts only after the pause', async () => {

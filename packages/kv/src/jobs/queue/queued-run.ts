@@ -232,7 +232,7 @@ export class QueuedRun<T> implements Run<T> {
     // separate release could overtake the end, whose guard would then fail. After a wait behind another worker, that
     // worker is probably next anyway, and gets an equal chance.
     const goesAhead = this.#store.canPipeline && !contender.wasBlocked && this.#isNextRunDue();
-    const release = goesAhead ? [contender.deletion()] : [];
+    const release: Operation[] = goesAhead ? [{ delete: held.guard.key }] : [];
     const commit = {
       conditions,
       writes: (lease: bigint | undefined): Operation[] => [
