@@ -9,7 +9,7 @@ import { ratioChart } from '../../tools/versus/chart.mjs';
 import { measure, whyMissing } from '../../tools/versus/contenders.mjs';
 import { firstSuccess } from '../../tools/versus/failover.mjs';
 import { verified } from '../../tools/versus/kv-load.mjs';
-import { page, pageWith, readReport, tables } from '../../tools/versus/publish.mjs';
+import { page, pageWith, readReport, tables, withEarlierRows } from '../../tools/versus/publish.mjs';
 import { distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
 import { markdownTable, median, summarise } from '../../tools/versus/summary.mjs';
 import { inTurns, onClusters } from '../../tools/versus/turns.mjs';
@@ -149,6 +149,14 @@ test('missing programs are named with the packages to install, and installed one
 
 test.each(tables)('the performance page shows the report docs/samples/%s.json', async (table) => {
   expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport(table), table));
+});
+
+test('rows that are published again replace theirs, and the others stay in place with their date', () => {
+  const reportOf = (date, ...names) => ({ date, commit: date, results: names.map((name) => ({ row: { name } })) });
+  const second = withEarlierRows(reportOf('2nd', 'b', 'new', 'd'), reportOf('1st', 'a', 'b', 'c', 'd', 'e'));
+  const third = withEarlierRows(reportOf('3rd', 'b'), second);
+  const origins = third.results.map(({ row, earlier }) => `${row.name} ${earlier?.date ?? third.date}`);
+  expect(origins).toEqual(['a 1st', 'b 3rd', 'c 1st', 'new 2nd', 'd 2nd', 'e 1st']);
 });
 
 test('after a failover, a write that hangs or fails does not hold up the next one', async () => {

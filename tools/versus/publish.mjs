@@ -37,18 +37,43 @@ async function formatted(text, file) {
   return code;
 }
 
-/** Keeps the report and writes its table. */
-export async function publish(report, table) {
+/** Keeps the report and writes its table. Rows that the report lacks stay as they were published. */
+export async function publish(measured, table) {
+  const report = measured && withEarlierRows(measured, readReport(table));
   if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table)));
   writeFileSync(page, await pageWith(report, table));
 }
 
-function provenance({ date, commit, command, machine }) {
+/**
+ * Adds the results of an earlier report whose rows were not measured again. Each of them says in `earlier` when it was
+ * measured, and follows the row that it followed before.
+ */
+export function withEarlierRows(report, earlierReport) {
+  if (!earlierReport) return report;
+  const { date, commit } = earlierReport;
+  const results = [...report.results];
+  let place = 0;
+  for (const result of earlierReport.results) {
+    const index = results.findIndex(({ row }) => row.name === result.row.name);
+    if (index < 0) results.splice(place, 0, { earlier: { date, commit }, ...result });
+    place = index < 0 ? place + 1 : index + 1;
+  }
+  return { ...report, results };
+}
+
+function originOf({ date, commit }) {
+  return `on ${date.slice(0, 10)}${commit ? ` at commit ${commit}` : ''}`;
+}
+
+function provenance(report) {
+  const { command, machine, results } = report;
+  const earlier = new Set(results.flatMap((result) => (result.earlier ? [originOf(result.earlier)] : [])));
+  const earlierRows = earlier.size > 0 ? ` Rows with † were measured ${[...earlier].join(', or ')}.` : '';
   const { cores, processor, memoryBytes, kernel, node, versions } = machine;
   const others = versions.map(({ name, version }) => `${name} ${version}`).join(', ');
   return (
-    `Measured on ${date.slice(0, 10)}${commit ? ` at commit ${commit}` : ''} with \`${command}\`. Machine: ${cores} cores ` +
-    `(${processor.trim()}), ${Math.round(memoryBytes / 2 ** 30)} GiB, Linux ${kernel.split('.', 2).join('.')}; Node ${node.slice(1)}, ${others}.`
+    `Measured ${originOf(report)} with \`${command}\`. Machine: ${cores} cores ` +
+    `(${processor.trim()}), ${Math.round(memoryBytes / 2 ** 30)} GiB, Linux ${kernel.split('.', 2).join('.')}; Node ${node.slice(1)}, ${others}.${earlierRows}`
   );
 }
 

@@ -259,6 +259,10 @@ export const sharedRows = [
     work: 'run',
     inFlight: 1,
   }),
+  sharedRow('shared-run-32', 'runs of a job, with a backlog of 32', 'BullMQ on one Redis', 'bullmq', {
+    work: 'run',
+    inFlight: 32,
+  }),
   ...counterRows('increment-put', "Synod's puts", { work: 'put' }),
   ...counterRows('increment-redis', "Redis's `INCR`", { system: 'redis-counters' }),
   startRow('script', 'a script opens the store, finds its run done, and ends', 'only loading BullMQ', 'bullmq'),

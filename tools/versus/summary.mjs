@@ -37,11 +37,12 @@ function ratioCells({ ratio, lowest, highest }, pairCount) {
 /** The results as a Markdown table. A row without figures gives the reason instead. */
 export function markdownTable(results) {
   const header = ['work', 'against', 'Synod', 'other', 'ratio', 'range', 'pairs'];
-  const lines = results.map(({ row, pairs, summary, missing }) => {
-    if (missing) return [row.work, row.against, missing, '', '', '', ''];
+  const lines = results.map(({ row, pairs, summary, missing, earlier }) => {
+    const work = earlier ? `${row.work}†` : row.work;
+    if (missing) return [work, row.against, missing, '', '', '', ''];
     const { ours, theirs } = summary;
     const ratios = hasRatio(summary) ? ratioCells(summary, pairs.length) : ['', ''];
-    return [row.work, row.against, shown(row, ours), shown(row, theirs), ...ratios, pairs.length];
+    return [work, row.against, shown(row, ours), shown(row, theirs), ...ratios, pairs.length];
   });
   return [header, header.map((_, i) => (i > 1 ? '---:' : '---')), ...lines].map((cells) => `| ${cells.join(' | ')} |`);
 }
