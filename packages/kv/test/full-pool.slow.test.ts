@@ -38,13 +38,13 @@ function slowDisk(): object {
 }
 
 test.each([
-  ['single', 'auto'],
-  ['shared', 'auto'],
-  ['shared', 'async-writes'],
-  ['replicas', 'auto'],
-  ['replicas', 'async'],
+  ['single', 'auto', ''],
+  ['shared', 'auto', ' (large)'],
+  ['shared', 'async-writes', ''],
+  ['replicas', 'auto', ' (large)'],
+  ['replicas', 'async', ''],
 ])(
-  'while the pool is full, reads, writes and renewals go on: %s, with %s',
+  'while the pool is full, reads, writes and renewals go on: %s, with %s%s',
   async (name, diskIo) => {
     const addresses = await freeAddresses(3);
     expect(await run(name, { diskIo, addresses }, { env: slowDisk() })).toBe('done');

@@ -374,7 +374,7 @@ describe('--metrics', () => {
     expect(samplesIn(strict.stdout)).toContain('synod_job_check_ok{job_name="007"} 0');
   });
 
-  test('gives the verdict of --check for any store, name and flags', async () => {
+  test('gives the verdict of --check for any store, name and flags (large)', async () => {
     const fail = () => Promise.reject(new Error('bad row'));
     const a = defineJob(kv, 'a', failsOnce, { attempts: 1 });
     const b = defineJob(kv, 'b', failsOnce, { attempts: 1 });

@@ -422,7 +422,7 @@ describe('the cost of comparing', () => {
     expect(digests).toBeLessThanOrEqual(3 * 7);
   });
 
-  test('is a bounded report while no majority answers, however many commands throw', () => {
+  test('is a bounded report while no majority answers, however many commands throw (large)', () => {
     const c = new Counters(2);
     c.fail('S2', 'throwing');
     c.submit('S1', '0');
