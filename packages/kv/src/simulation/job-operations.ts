@@ -33,7 +33,7 @@ export interface RunPlan {
   /** The task reads neither its signal nor its token. */
   readonly isBlind: boolean;
   /**
-   * The caller fires its worker's signal just after it has the result. Its client lives on, so a lock that the worker
+   * The caller fires its worker's signal as soon as it has the result. Its client lives on, so a lock that the worker
    * keeps would never expire.
    */
   readonly stopsCaller?: boolean;
@@ -98,10 +98,11 @@ export function drawJobOperations(random: Random, moments: readonly number[]): T
  */
 export function drawBacklog(random: Random, at: number): Timed<JobOperation>[] {
   const worker = stoppableWorker;
-  const count = 6;
-  const stopsAfter = drawIndex(random, count);
+  const count = 9;
+  // From about the fifth run on, the worker has a spare lease, and so gets the next lock together with the end.
+  const stopsAfter = 4 + drawIndex(random, 4);
   const operations: Timed<JobOperation>[] = [
-    { at, type: 'job-trouble', worker, trouble: 'delay', ms: 30, forMs: 3_000 },
+    { at, type: 'job-trouble', worker, trouble: 'delay', ms: 15, forMs: 3_000 },
   ];
   for (let index = 0; index < count; index++) {
     const plan: RunPlan = { job: 'ticks', run: `backlog/${index}`, behaviours: [], holdMs: 0, isBlind: false };
@@ -109,7 +110,7 @@ export function drawBacklog(random: Random, at: number): Timed<JobOperation>[] {
   }
   if (random() < 0.5) {
     const trouble = troubles[drawIndex(random, troubles.length)]!;
-    operations.push({ at: at + 1_500 * random(), type: 'job-trouble', worker, trouble, ms: 100, forMs: 1_000 });
+    operations.push({ at: at + 1_000 * random(), type: 'job-trouble', worker, trouble, ms: 100, forMs: 1_000 });
   }
   return operations;
 }

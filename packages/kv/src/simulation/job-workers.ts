@@ -2,7 +2,7 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { SimulationControls } from '@synod/simulator';
 import { partsOf } from '../client/kv-client.js';
 import { sleepUnless } from '../common/signals.js';
-import { after, sleep } from '../common/clock.js';
+import { sleep } from '../common/clock.js';
 import { hasCode, isTransient } from '../protocol/errors.js';
 import type { Job, JobContext } from '../jobs/api.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
@@ -160,7 +160,7 @@ export class JobWorkers {
       this.#workload.check(() => this.#checks.resolved(plan, result));
       this.#workload.check(() => invariant(result.ran || plan.run !== 'healed', 'a job runs after healing'));
       this.#workload.count(result.ran ? 'job done' : 'job left to others');
-      if (plan.stopsCaller) after(worker.process, 1, () => this.#stop(worker));
+      if (plan.stopsCaller) this.#stop(worker);
     } catch (error) {
       const isCancelled = worker.isClosing && hasCode(error, 'cancelled');
       const isRight = isCancelled || !worker.process.isAlive || this.#checks.hasFailed(plan);

@@ -110,8 +110,9 @@ test('every tick of a schedule is run or reported, through crashes, outages and 
 }, 300_000);
 
 test('(large) a worker that stops in a backlog leaves the lock of its job to the others', async () => {
-  for (let seed = 1; seed <= 6; seed++) {
-    const plan = kvSystem.plan(seed);
+  // In other seeds, the store may be etcd or an earlier release, on which no lock is held ahead.
+  for (let seed = 3; seed < 32; seed += 4) {
+    const plan = kvSystem.plan(seed, { forMs: 5_000 });
     const operations = plan.operations.filter(isOfJob);
     const { violation } = await Tape.of(kvSystem, { ...plan, faults: [], operations });
     expect(violation?.message).toBeUndefined();
