@@ -54,6 +54,10 @@ test('an empty disk whose file names none of its new peers becomes ready after a
   expect(Object.keys(answers)).toContainEqual(expect.stringContaining('an outdated file'));
 });
 
+test('a lost disk takes the id of its cluster from an old message that its sender had sent without one (large)', () => {
+  expect(() => execute(registerSystem, registerSystem.plan(295_826_443))).not.toThrow();
+});
+
 test('a removed node that waits on an empty disk becomes ready when a later layout adds it again', () => {
   const operations = [
     { at: 1958.8335242183873, type: 'replace', node: 'S1', by: 'S2', former: 'gone' },

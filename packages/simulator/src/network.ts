@@ -146,6 +146,8 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   readonly #transitMs: (message: M) => Time;
   readonly #topology: Topology | undefined;
   readonly #endpoints = new Map<NodeId, Endpoint<M>>();
+  /** The claim under which each disk has last sent a message. */
+  readonly #latestClaims = new Map<string, HistoryClaim>();
   readonly #carried = new Map<Flight<M>, Carried<M>>();
   conditions: NetworkConditions;
   wiretap: Wiretap<M> | undefined;
@@ -214,6 +216,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   send(from: NodeId, messages: readonly Outgoing<M>[], number: number): void {
     const { events, numbers } = this.#endpoint(from);
     const sender = { standing: events.standing, claim: events.history?.claim, number };
+    if (sender.claim) this.#latestClaims.set(sender.claim.disk, sender.claim);
     for (const { to, message } of messages) {
       this.#recorder.event('send', from, to, message);
       const direction = this.#directions.get(from)?.get(to);
@@ -314,7 +317,9 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     const arrival = now + drawFrom(this.#reviving, this.conditions.delayMs);
     for (const { message, sender } of direction.old.sample) {
       this.#recorder.incident('duplicate', from, to, message);
-      this.#launch({ from, to, message, arrival }, sender);
+      // A claim belongs to a link, and not to a message. No link falls back to a claim from before its disk had an id.
+      const claim = sender.claim && this.#latestClaims.get(sender.claim.disk);
+      this.#launch({ from, to, message, arrival }, { ...sender, claim });
     }
   }
 
