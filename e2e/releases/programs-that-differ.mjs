@@ -580,7 +580,17 @@ export const differences = {
   ],
   c9be9e24: [ownVersion],
   ebca1b4b: [ownVersion],
-  '633e6b2b': [ownVersion],
+  '633e6b2b': [
+    {
+      file: 'apps/cli/e2e/tour.processes.test.ts',
+      reason: 'Added: the tour ends with a write that finds no majority.',
+      tests: [
+        'the Next line leads through both systems at 80×24, and no pane or column moves',
+        'the Next line leads through both systems at 140×40, and no pane or column moves',
+      ],
+    },
+    ownVersion,
+  ],
 };
 
 /**
