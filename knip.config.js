@@ -16,7 +16,7 @@ export default {
         '{tools,e2e}/**/*.test.mjs',
         'e2e/network/{scenario,instances}.mjs',
         'e2e/long-runs/{many-accounts,replica-server}.mjs',
-        'e2e/*/{idle,store}-worker.mjs',
+        'e2e/*/{backlog,idle,store}-worker.mjs',
         'tools/checks/report-loads.mjs',
         'e2e/month/service.mjs',
         'e2e/proxies/workload.mjs',
