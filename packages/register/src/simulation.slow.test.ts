@@ -41,7 +41,7 @@ test('whole schedules on five nodes read nothing stale', () => {
   }
 });
 
-// Of the first 200 seeds, these deliver a reply from before a restart whose number matches an open request.
+// In these seeds, a restarted node receives an old reply that has the same request number as one of its new requests.
 test('old messages after restarts make no read wrong', () => {
   for (const seed of [153, 163, 187]) {
     const { answers } = execute(registerSystem, registerSystem.plan(seed));

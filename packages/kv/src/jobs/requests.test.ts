@@ -175,7 +175,10 @@ test('the end of a run that overtakes its grant is sent again at once, under the
       });
     },
   }));
-  const job = defineJob(kv, 'mail', () => void (holdsGrant = true), { keep: 59.5 });
+  const task = () => {
+    holdsGrant = true;
+  };
+  const job = defineJob(kv, 'mail', task, { keep: 59.5 });
   await store.advance(100);
   await store.advanceUntil(job.run('monday'), 50);
   await refused;

@@ -351,7 +351,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     txn: async (request, options) => {
       validateTxn(request);
       if (!isRead('txn', request)) {
-        // The transaction's own outcome is what the caller must learn. Without the binding, a lease only lasts longer.
+        // A failed `bind` must not fail the transaction. The lease then only stays until its TTL ends.
         for (const id of unmarkedRecordLeasesOf(request)) this.#bind(id, options)?.catch(() => {});
         return this.#submit('txn', request, options);
       }

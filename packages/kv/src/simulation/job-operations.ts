@@ -99,7 +99,8 @@ export function drawJobOperations(random: Random, moments: readonly number[]): T
 export function drawBacklog(random: Random, at: number): Timed<JobOperation>[] {
   const worker = stoppableWorker;
   const count = 9;
-  // From about the fifth run on, the worker has a spare lease, and so gets the next lock together with the end.
+  // A worker gets the next run's lock together with the end of a run only if it has a spare lease. It has one from
+  // about the fifth run of a backlog on, so the simulation stops it no earlier.
   const stopsAfter = 4 + drawIndex(random, 4);
   const operations: Timed<JobOperation>[] = [
     { at, type: 'job-trouble', worker, trouble: 'delay', ms: 15, forMs: 3_000 },

@@ -18,7 +18,7 @@ export interface Model<P extends Protocol, History, Event> {
   readonly clients: readonly Client<P>[];
   /** Clients that run before the first step, to fill the disks. Their events are not judged. */
   readonly preparation?: readonly Client<P>[];
-  /** Whether a server is told at its start that its links are up. Messages arrive in both cases. */
+  /** Whether a starting server gets a `link` input for each peer. Messages are delivered even without it. */
   readonly startsLinked: boolean;
   /** Whether other inputs may overtake a server's messages to itself. Otherwise these arrive within the same step. */
   readonly delaysOwnMessages: boolean;

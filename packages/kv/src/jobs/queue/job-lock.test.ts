@@ -33,7 +33,8 @@ async function holdingAhead(duringTask: (observer: FullKv) => unknown = () => {}
   });
   const job = defineJob(kv, 'mail', task, { signal: stop.signal });
   await store.advance(100);
-  const [first, second] = [job.run('a'), settled(job.run('b'))];
+  const first = job.run('a');
+  const second = settled(job.run('b'));
   await store.advanceUntil(first);
   await store.advance(10);
   const ahead = await observer.holder(lock);
@@ -106,7 +107,9 @@ test('a lock that is asked for ahead is released at once when the end of the pre
     },
   });
   const { store, observer, kv } = await startWith(refuse);
-  const job = defineJob(kv, 'mail', () => void (refusesWrites = true));
+  const job = defineJob(kv, 'mail', () => {
+    refusesWrites = true;
+  });
   await store.advance(100);
   const calls = Promise.all([job.run('a'), job.run('b')]);
   await store.advance(100);
@@ -126,7 +129,10 @@ test('another waiter for the lock keeps its place before the next run of a backl
   const { store, observer, worker } = await startWorkers();
   const order: string[] = [];
   const returns = gate();
-  const job = defineJob(worker().kv, 'mail', ({ id }) => (order.push(id), returns));
+  const job = defineJob(worker().kv, 'mail', ({ id }) => {
+    order.push(id);
+    return returns;
+  });
   await store.advance(100);
   const calls = Promise.all([job.run('a'), job.run('b')]);
   await store.advance(100);
@@ -137,7 +143,7 @@ test('another waiter for the lock keeps its place before the next run of a backl
   expect(order).toEqual(['a', 'waiter', 'b']);
 });
 
-test('a long task of a backlog is told that its lock is released, and not that it is lost', async () => {
+test('after a long task of a backlog, its signal has the reason cancelled, and not lock_lost', async () => {
   const answered = gate();
   let holdsAnswers = false;
   const { store, kv } = await startWith((backend) => ({
@@ -149,7 +155,10 @@ test('a long task of a backlog is told that its lock is released, and not that i
   }));
   const signals: AbortSignal[] = [];
   const returns = gate();
-  const job = defineJob(kv, 'mail', ({ signal }) => (signals.push(signal), returns));
+  const job = defineJob(kv, 'mail', ({ signal }) => {
+    signals.push(signal);
+    return returns;
+  });
   await store.advance(100);
   const calls = Promise.all([job.run('a'), job.run('b')]);
   await store.advance(1_000);
