@@ -127,17 +127,22 @@ test('a server that catches up fetches each large block once', () => {
   expect(cluster.copiesIn('blocks')).toBe(5);
 });
 
+/** A state machine whose snapshots have a fixed size. */
+function machineWithState(bytes: number, chunkBytes: number, snapshotEvery: number) {
+  const state = Buffer.alloc(bytes);
+  return () => ({
+    apply: () => 0,
+    snapshot: () => state,
+    restore: (_: unknown, done: () => void) => done(),
+    snapshotEvery,
+    chunkBytes,
+  });
+}
+
 describe('at 1 Mbit/s, a snapshot', () => {
   /** Lets a server catch up from a snapshot, and returns how many times that has crossed a link. */
   function crossingsOf(bytes: number, chunkBytes: number): number {
-    const state = Buffer.alloc(bytes);
-    const machine = () => ({
-      apply: () => 0,
-      snapshot: () => state,
-      restore: (_: unknown, done: () => void) => done(),
-      snapshotEvery: 2,
-      chunkBytes,
-    });
+    const machine = machineWithState(bytes, chunkBytes, 2);
     const cluster = new SlowCluster(1, 3, { machine, tuning: { keptBlocks: 0 } });
     const s = cluster.scenario;
     const [leader, , late] = s.roles;
@@ -160,6 +165,46 @@ describe('at 1 Mbit/s, a snapshot', () => {
 
   test('of two large chunks and a small one is not given up behind its own copies', () => {
     expect(crossingsOf(1_050_000, 512 << 10)).toBeLessThan(3);
+  });
+});
+
+describe('while commands and newer snapshots go on, a server catches up', () => {
+  /** Restarts a server that lacks deleted blocks, and submits about two commands a second until it has caught up. */
+  function catchUpFrom(source: string, { mbit = 1, stateBytes = 1_200_000, chunkBytes = 512 << 10, commandBytes = 5 }) {
+    const machine = machineWithState(stateBytes, chunkBytes, 10);
+    const cluster = new SlowCluster(mbit, 3, { machine, tuning: { keptBlocks: 0 } });
+    const s = cluster.scenario;
+    const [leader, follower, late] = s.roles;
+    s.simulation.crash(late);
+    for (let block = 0; block < 10; block++) cluster.submit([leader], 1, 'small');
+    s.run(3_000);
+
+    // The server asks the first peer that it hears.
+    const other = source === 'the leader' ? follower : leader;
+    s.cut(late, other);
+    s.simulation.restart(late);
+    s.until(() => s.sent('pull') > 0);
+    s.simulation.mend(late, other);
+    s.simulation.mend(other, late);
+
+    const deadline = s.simulation.now + 120_000;
+    const hasCaughtUp = () => s.status(late).height === s.status(leader).height;
+    while (!hasCaughtUp() && s.simulation.now < deadline) {
+      cluster.submit([leader], 1, 'x'.repeat(commandBytes));
+      s.run(500);
+    }
+    return { hasCaughtUp: hasCaughtUp(), offers: s.sent('offer') };
+  }
+
+  describe.each(['the leader', 'a follower'])('from %s', (source) => {
+    test.each([512 << 10, 250_000])('with one snapshot in chunks of %i bytes, at 1 Mbit/s', (chunkBytes) => {
+      expect(catchUpFrom(source, { chunkBytes })).toEqual({ hasCaughtUp: true, offers: 1 });
+    });
+  });
+
+  test('from a follower with one snapshot and several full pages of blocks, at 8 Mbit/s', () => {
+    const conditions = { mbit: 8, stateBytes: 10_000_000, chunkBytes: 30_000, commandBytes: 300_000 };
+    expect(catchUpFrom('a follower', conditions)).toEqual({ hasCaughtUp: true, offers: 1 });
   });
 });
 

@@ -141,3 +141,8 @@ test('the calls after healing wait for a large value that crosses several slow l
   const { violation } = await Tape.of(kvSystem, { ...kvSystem.plan(774_503_351), faults: [], operations });
   expect(violation?.message).toBeUndefined();
 });
+
+test('a server joins over a slow link while the ticks of a job cause newer snapshots (large)', async () => {
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(648_794_077));
+  expect(violation?.message).toBeUndefined();
+}, 120_000);

@@ -1,5 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
-import { slowChunkMs, transferMs } from '@synod/kernel/internal/slow-link-figures';
+import { slowChunkMs, slowestTransferMs, transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { Context } from './context.js';
 import { sizeOf, type Block, type Manifest } from './model.js';
 import { notForElection, type Body, type Message } from './protocol.js';
@@ -152,6 +152,7 @@ export class CatchUp {
       blocks.push(block);
       bytes += sizeOf(block);
     }
+    this.#allowForTransit(to, bytes);
     this.#context.send(to, { type: 'blocks', blocks });
   }
 
@@ -160,8 +161,24 @@ export class CatchUp {
     if (options.hasDiverged?.()) return;
     const data = snapshots.chunk(id, index);
     if (!data) return this.#offer(to);
-    snapshots.lease(id);
+    const arrivesAt = this.#allowForTransit(to, data.length);
+    snapshots.lease(id, arrivesAt);
     this.#context.send(to, { type: 'chunk', id, index, data });
+  }
+
+  /**
+   * Notes that an answer of this size leaves for a peer, and returns the latest time of its arrival. The peer may be
+   * silent until then. If what it needs next were deleted meanwhile, it would start again from a newer snapshot, and on a
+   * slow link never finish.
+   */
+  #allowForTransit(to: NodeId, bytes: number): Time {
+    const { now, peers } = this.#context;
+    const peer = peers.get(to)!;
+    // Each of the peer's attempts may add a copy of the answer to the link.
+    const arrivesAt = now + pullAttempts * slowestTransferMs(bytes);
+    // A small answer waits behind the earlier ones.
+    peer.fetchesUntil = Math.max(arrivesAt, peer.fetchesUntil ?? arrivesAt);
+    return peer.fetchesUntil;
   }
 
   #offer(to: NodeId): void {

@@ -111,8 +111,14 @@ export class Inbox {
   /** Notes how far a peer is. If it has committed the block that this server accepted, that block is chosen. */
   #hear(from: NodeId, { disk, since, height, ballot }: Sender): void {
     const { peers, now, log } = this.#context;
-    const offered = peers.get(from)?.offered ?? 0;
-    peers.set(from, { heardAt: now, height, offered, founderDisk: since === 0 ? disk : undefined });
+    const known = peers.get(from);
+    peers.set(from, {
+      heardAt: now,
+      height,
+      offered: known?.offered ?? 0,
+      fetchesUntil: known?.fetchesUntil,
+      founderDisk: since === 0 ? disk : undefined,
+    });
     const block = log.accepted?.block;
     if (block?.height === height && sameBallot(block.ballot, ballot)) log.commit(block);
   }

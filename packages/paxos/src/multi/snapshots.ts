@@ -63,9 +63,13 @@ export class Snapshots {
     this.#pinned = id;
   }
 
-  /** Keeps a snapshot for a peer that is reading it. */
-  lease(id: number): void {
-    this.#leases.set(id, this.#context.now + 10 * this.#context.timeoutMs);
+  /**
+   * Keeps a snapshot for a peer that is reading it, until ten timeouts after the last answer has arrived there. A lease is
+   * never shortened, because it may be another reader's.
+   */
+  lease(id: number, arrivesAt: Time = this.#context.now): void {
+    const until = arrivesAt + 10 * this.#context.timeoutMs;
+    this.#leases.set(id, Math.max(until, this.#leases.get(id) ?? until));
   }
 
   begin(): Draft {
@@ -126,8 +130,8 @@ export class Snapshots {
   }
 
   /**
-   * Marks the blocks that the snapshot includes for deletion, except the last `keptBlocks`. Blocks that a live peer
-   * still needs are kept too, up to `keptBytes` or twice the snapshot's size, whichever is more.
+   * Marks the blocks that the snapshot includes for deletion, except the last `keptBlocks`. Blocks that a live or
+   * fetching peer still needs are kept too, up to `keptBytes` or twice the snapshot's size, whichever is more.
    */
   #trim(): void {
     const context = this.#context;
@@ -135,9 +139,10 @@ export class Snapshots {
     const floor = context.log.heightWithin(Math.max(keptBytes, 2 * (this.current?.bytes ?? 0)));
     let last = (this.current?.head.height ?? 0) - context.tuning.keptBlocks;
     if (last < this.first) return;
-    for (const [id, { height, offered }] of context.peers) {
+    for (const [id, { height, offered, fetchesUntil = -Infinity }] of context.peers) {
       const has = Math.max(height, offered);
-      if (context.isLive(id) && has >= this.first - 1) last = Math.min(last, Math.max(has, floor));
+      const isPresent = context.isLive(id) || context.now < fetchesUntil;
+      if (isPresent && has >= this.first - 1) last = Math.min(last, Math.max(has, floor));
     }
     if (last < this.first) return;
     const from = this.first;

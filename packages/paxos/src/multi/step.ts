@@ -20,6 +20,8 @@ export interface Peer {
   height: number;
   /** The height of the snapshot that this server last offered to the peer; 0 if none. */
   offered: number;
+  /** @internal Until when the blocks or chunks that the peer has asked for may be in transit. */
+  fetchesUntil?: Time | undefined;
   /** The identity of the peer's disk, if that disk was admitted at the cluster's bootstrap and not by a later block. */
   founderDisk: string | undefined;
 }
