@@ -151,8 +151,21 @@ test.each(tables)('the performance page shows the report docs/samples/%s.json', 
   expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport(table), table));
 });
 
+/** A report in which each row is measured against a system of the same name, whose version is the date. */
+function reportOf(date, ...names) {
+  const versions = names.map((name) => ({ name, version: date }));
+  return { date, commit: date, machine: { versions }, results: names.map((name) => ({ row: { name } })) };
+}
+
+test('rows that stay published keep the versions of their systems', () => {
+  const { machine } = withEarlierRows(reportOf('2nd', 'etcd'), reportOf('1st', 'etcd', 'raft'));
+  expect(machine.versions).toEqual([
+    { name: 'etcd', version: '2nd' },
+    { name: 'raft', version: '1st' },
+  ]);
+});
+
 test('rows that are published again replace theirs, and the others stay in place with their date', () => {
-  const reportOf = (date, ...names) => ({ date, commit: date, results: names.map((name) => ({ row: { name } })) });
   const second = withEarlierRows(reportOf('2nd', 'b', 'new', 'd'), reportOf('1st', 'a', 'b', 'c', 'd', 'e'));
   const third = withEarlierRows(reportOf('3rd', 'b'), second);
   const origins = third.results.map(({ row, earlier }) => `${row.name} ${earlier?.date ?? third.date}`);

@@ -46,7 +46,7 @@ export async function publish(measured, table) {
 
 /**
  * Adds the results of an earlier report whose rows were not measured again. Each of them says in `earlier` when it was
- * measured, and follows the row that it followed before.
+ * measured, and follows the row that it followed before. The versions of the systems that only those rows name stay too.
  */
 export function withEarlierRows(report, earlierReport) {
   if (!earlierReport) return report;
@@ -58,7 +58,14 @@ export function withEarlierRows(report, earlierReport) {
     if (index < 0) results.splice(place, 0, { earlier: { date, commit }, ...result });
     place = index < 0 ? place + 1 : index + 1;
   }
-  return { ...report, results };
+  if (results.length === report.results.length) return report;
+  return { ...report, machine: withEarlierVersions(report.machine, earlierReport.machine), results };
+}
+
+function withEarlierVersions(machine, earlierMachine) {
+  const names = new Set(machine.versions.map(({ name }) => name));
+  const earlierVersions = earlierMachine.versions.filter(({ name }) => !names.has(name));
+  return { ...machine, versions: [...machine.versions, ...earlierVersions] };
 }
 
 function originOf({ date, commit }) {
