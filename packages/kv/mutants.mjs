@@ -32,6 +32,7 @@ const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test
 const quota = (test) => ({ file: 'src/node/quota.slow.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
+const busy = (test) => ({ file: 'test/busy-programs.slow.test.ts', test });
 const randomRuns = { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' };
 /** The simulation must catch these mutants too, besides their named tests. That proves that its checks can fail. */
 const inRandomRunsToo = (mutant) => [
@@ -1015,6 +1016,22 @@ export const mutants = [
     killedBy: consistency('a watch begins at'),
   },
   {
+    name: 'a watch that does not read ahead while it is held up',
+    rule: 'results and events reach the program in the order of their arrival',
+    file: 'src/client/watch-turns.ts',
+    find: 'this.#isHeldUp = true;',
+    replace: '',
+    killedBy: busy('random loops, handlers and watches'),
+  },
+  {
+    name: 'results of different callbacks that are released together',
+    rule: 'results and events reach the program in the order of their arrival',
+    file: 'src/common/result-queue.ts',
+    find: 'await new Promise<void>(afterCallback);',
+    replace: '',
+    killedBy: busy('reaches a deep caller before'),
+  },
+  {
     name: 'a write that overtakes the start of a watch',
     rule: 'a watch sees the writes that its client makes after the call',
     file: 'src/client/watches.ts',
@@ -1368,8 +1385,8 @@ export const mutants = [
     name: 'a task that begins after its lease was lost',
     rule: 'only a contender in the queue holds the lock',
     file: 'src/client/locks/lock.ts',
-    find: "=== 'holds' && !contender.isLost",
-    replace: "=== 'holds'",
+    find: 'isGranted && !contender.isLost',
+    replace: 'isGranted',
     killedBy: exclusion('before it hears that it is first'),
   },
   {
@@ -2115,8 +2132,8 @@ export const mutants = [
     name: 'an election that always fails',
     rule: 'a call fails only for an injected fault',
     file: 'src/client/kv-client.ts',
-    find: '    check.elect(options);\n',
-    replace: "    check.elect(options);\n    if (name) throw new SynodError('unavailable', 'no answer');\n",
+    find: 'check.elect(options);\n',
+    replace: "check.elect(options);\n    if (name) throw new SynodError('unavailable', 'no answer');\n",
     killedBy: lock('a task that throws releases the lock'),
   }),
   ...inRandomRunsToo({

@@ -1,5 +1,5 @@
 import type { Time } from './machine.js';
-import { realTime } from './real-time.js';
+import { afterCallback, realTime } from './real-time.js';
 
 /** A timer that is later than this shows that something blocks the event loop. */
 const lateMs = 50;
@@ -11,12 +11,6 @@ const rememberedMs = 500;
 const tasksPerTurn = 32;
 /** The same limit in time, because the work of a program that awaits each task's result runs inside the chain. */
 const msPerTurn = 50;
-
-/** Implements `Clock.afterCallback`. */
-export function afterCallback(task: () => void): void {
-  // A tick that a microtask asks for follows all other microtasks, so their calls still share a batch.
-  realTime.queueMicrotask(() => realTime.nextTick(task));
-}
 
 /**
  * Implements `Clock.hurry`. Waiting for the end of a turn gathers work into batches, and costs next to nothing on an

@@ -108,6 +108,12 @@ export const realTime = {
   },
 };
 
+/** Implements `Clock.afterCallback`. */
+export function afterCallback(task: () => void): void {
+  // A tick that a microtask asks for follows all other microtasks, so their calls still share a batch.
+  realTime.queueMicrotask(() => realTime.nextTick(task));
+}
+
 /** False if `realTime.setTimeout` has to ask the global function, which may be a fake. */
 export const hasOriginalTimers: boolean = realTime.setTimeout.name === 'setTimeout';
 

@@ -1,7 +1,7 @@
-import { afterCallback, BusyLoop } from './busy-loop.js';
+import { BusyLoop } from './busy-loop.js';
 import type { Time } from './machine.js';
 import type { Clock } from './ports.js';
-import { cachedClock, hasOriginalTimers, realTime } from './real-time.js';
+import { afterCallback, cachedClock, hasOriginalTimers, realTime } from './real-time.js';
 import { TimerQueue } from './timer-queue.js';
 
 const busyLoop = new BusyLoop();

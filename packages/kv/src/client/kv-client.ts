@@ -5,7 +5,7 @@ import { lateImport } from '@synod/kernel/internal/late-import';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../protocol/api.js';
-import { afterTimers, nextTurn, realClock, type KvClock } from '../common/clock.js';
+import { deliver, nextTurn, realClock, type KvClock } from '../common/clock.js';
 import { ignoring } from '../protocol/errors.js';
 import {
   embeddedTimeoutMs,
@@ -138,11 +138,7 @@ export class KvClient implements api.FullKv {
       onStoreGone: backend.onStoreGone?.bind(backend),
       startedAt: backend.startedAt,
       close: () => backend.close(),
-      call: (method, request, options) => {
-        const response = this.#callInOrder(method, request, options);
-        // No work of the program follows a renewal, and a busy process cannot spare it a turn.
-        return method === 'leaseKeepAlive' ? response : afterTimers(clock, response);
-      },
+      call: (method, request, options) => this.#callInOrder(method, request, options),
     };
     const cleanups = new Cleanups(this.#backend, clock);
     const waits = new OutageWarner(backend, clock, reporter);
@@ -170,98 +166,116 @@ export class KvClient implements api.FullKv {
     Object.defineProperty(this, partsKey, { value: parts });
   }
 
-  async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
-    check.get(options);
-    const [kv] = (await this.#backend.call('range', rangeOf(keysOf(key), readOf(options)), options)).kvs;
-    return kv && new StoredEntry(kv);
-  }
-
-  async list(prefix: api.Key, options: api.ListOptions = {}): Promise<api.Entry[]> {
-    check.list(options);
-    const { limit = Infinity, sortBy = 'key', reverse, keysOnly } = options;
-    if (!Object.hasOwn(sortTargets, textOf(sortBy)))
-      throw invalid('sortBy', `be one of ${Object.keys(sortTargets).join(', ')}`, sortBy);
-    const request = rangeOf(keysOf(prefix, true), {
-      ...readOf(options),
-      limit: limit === Infinity ? 0n : wholeNumber('limit', limit, 1),
-      sortTarget: sortTargets[sortBy],
-      sortOrder: reverse ? Order.DESCEND : sortBy === 'key' ? Order.NONE : Order.ASCEND,
-      keysOnly: Boolean(keysOnly),
+  get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
+    return this.#deliver(async () => {
+      check.get(options);
+      const [kv] = (await this.#backend.call('range', rangeOf(keysOf(key), readOf(options)), options)).kvs;
+      return kv && new StoredEntry(kv);
     });
-    return (await scan(this.#backend, request, options, (kv) => new StoredEntry(kv))).kvs;
   }
 
-  async put(key: api.Key, value: api.Value, options: api.PutOptions = {}): Promise<number> {
-    check.put(options);
-    const request = putOf(key, value, options.lease);
-    if (options.ttl === undefined) {
-      const written = this.#backend.call('put', request, options);
-      this.#context.ownValues.noteWrite({ $case: 'requestPut', value: request }, written);
-      return revisionOf(await written);
-    }
-    const wanted = { put: request, seconds: secondsOf(options), hasWritten: () => true };
-    const revision = revisionOf(await this.#writeWithTtls('put', request, [wanted], options));
-    this.#ttls.sweepBefore(keysOf(key), revision);
-    return revision;
+  list(prefix: api.Key, options: api.ListOptions = {}): Promise<api.Entry[]> {
+    return this.#deliver(async () => {
+      check.list(options);
+      const { limit = Infinity, sortBy = 'key', reverse, keysOnly } = options;
+      if (!Object.hasOwn(sortTargets, textOf(sortBy)))
+        throw invalid('sortBy', `be one of ${Object.keys(sortTargets).join(', ')}`, sortBy);
+      const request = rangeOf(keysOf(prefix, true), {
+        ...readOf(options),
+        limit: limit === Infinity ? 0n : wholeNumber('limit', limit, 1),
+        sortTarget: sortTargets[sortBy],
+        sortOrder: reverse ? Order.DESCEND : sortBy === 'key' ? Order.NONE : Order.ASCEND,
+        keysOnly: Boolean(keysOnly),
+      });
+      return (await scan(this.#backend, request, options, (kv) => new StoredEntry(kv))).kvs;
+    });
   }
 
-  async delete(key: api.Key, options: api.DeleteOptions = {}): Promise<number> {
-    check.delete(options);
-    const keys = keysOf(key, options.prefix);
-    const request = { ...keys, prevKv: false };
-    const deleted = this.#backend.call('deleteRange', request, options);
-    this.#context.ownValues.noteWrite({ $case: 'requestDeleteRange', value: request }, deleted);
-    const response = await deleted;
-    if (response.deleted > 0n) this.#ttls.sweepBefore(keys, revisionOf(response));
-    return Number(response.deleted);
+  put(key: api.Key, value: api.Value, options: api.PutOptions = {}): Promise<number> {
+    return this.#deliver(async () => {
+      check.put(options);
+      const request = putOf(key, value, options.lease);
+      if (options.ttl === undefined) {
+        const written = this.#backend.call('put', request, options);
+        this.#context.ownValues.noteWrite({ $case: 'requestPut', value: request }, written);
+        return revisionOf(await written);
+      }
+      const wanted = { put: request, seconds: secondsOf(options), hasWritten: () => true };
+      const revision = revisionOf(await this.#writeWithTtls('put', request, [wanted], options));
+      this.#ttls.sweepBefore(keysOf(key), revision);
+      return revision;
+    });
   }
 
-  async compareAndSet(
+  delete(key: api.Key, options: api.DeleteOptions = {}): Promise<number> {
+    return this.#deliver(async () => {
+      check.delete(options);
+      const keys = keysOf(key, options.prefix);
+      const request = { ...keys, prevKv: false };
+      const deleted = this.#backend.call('deleteRange', request, options);
+      this.#context.ownValues.noteWrite({ $case: 'requestDeleteRange', value: request }, deleted);
+      const response = await deleted;
+      if (response.deleted > 0n) this.#ttls.sweepBefore(keys, revisionOf(response));
+      return Number(response.deleted);
+    });
+  }
+
+  compareAndSet(
     key: api.Key,
     expected: api.Entry | api.Value | undefined,
     value: api.Value | undefined,
     options: api.PutOptions = {},
   ): Promise<boolean> {
-    check.put(options);
-    const isEntry = expected === undefined || expected instanceof StoredEntry;
-    const condition = isEntry
-      ? { key, modRevision: expected?.modRevision ?? 0 }
-      : { key, value: bytesOf(expected, 'expected') };
-    const { lease, ttl } = options;
-    const operation = value === undefined ? { delete: key } : { put: key, value, lease, ttl };
-    const transaction = { if: [condition], then: [operation] };
-    const request = txnOf(transaction);
-    const step = request.success[0]!.request!.value as pb.PutRequest;
-    step.prevKv = false;
-    const response = await this.#transact(transaction, request, options);
-    const hasReplaced = response.succeeded && expected !== undefined && (ttl !== undefined || value === undefined);
-    if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
-    return response.succeeded;
+    return this.#deliver(async () => {
+      check.put(options);
+      const isEntry = expected === undefined || expected instanceof StoredEntry;
+      const condition = isEntry
+        ? { key, modRevision: expected?.modRevision ?? 0 }
+        : { key, value: bytesOf(expected, 'expected') };
+      const { lease, ttl } = options;
+      const operation = value === undefined ? { delete: key } : { put: key, value, lease, ttl };
+      const transaction = { if: [condition], then: [operation] };
+      const request = txnOf(transaction);
+      const step = request.success[0]!.request!.value as pb.PutRequest;
+      step.prevKv = false;
+      const response = await this.#transact(transaction, request, options);
+      const hasReplaced = response.succeeded && expected !== undefined && (ttl !== undefined || value === undefined);
+      if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
+      return response.succeeded;
+    });
   }
 
-  async update<T extends api.Value | undefined>(
+  update<T extends api.Value | undefined>(
     key: api.Key,
     change: (entry: api.Entry | undefined) => T,
     options: api.UpdateOptions = {},
   ): Promise<T> {
-    check.update(options);
-    const updated = keysOf(key).key;
-    const update = updateOf(change, options, this.#updateTimeoutMs);
-    return afterTimers(this.#context.clock, this.#updateInTurn(updated, update));
+    return this.#deliver(async () => {
+      check.update(options);
+      const updated = keysOf(key).key;
+      const update = updateOf(change, options, this.#updateTimeoutMs);
+      return this.#updateInTurn(updated, update);
+    });
   }
 
-  async increment(key: api.Key, by = 1, options: api.UpdateOptions = {}): Promise<number> {
-    check.increment(options);
-    const counter = keysOf(key).key;
-    try {
-      const update = incrementOf(by, options, this.#updateTimeoutMs);
-      return await afterTimers(this.#context.clock, this.#updateInTurn(counter, update));
-    } catch (error) {
-      throw withCounterNamed(error, counter);
-    }
+  increment(key: api.Key, by = 1, options: api.UpdateOptions = {}): Promise<number> {
+    return this.#deliver(async () => {
+      check.increment(options);
+      const counter = keysOf(key).key;
+      try {
+        const update = incrementOf(by, options, this.#updateTimeoutMs);
+        return await this.#updateInTurn(counter, update);
+      } catch (error) {
+        throw withCounterNamed(error, counter);
+      }
+    });
   }
 
-  async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
+  transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
+    return this.#deliver(() => this.#transaction(transaction, options));
+  }
+
+  async #transaction(transaction: api.Transaction, options: CallOptions): Promise<api.TransactionResult> {
     check.transaction(options);
     const request = txnOf(transaction);
     // etcd may answer a transaction without operations from stale state. An empty nested transaction prevents that, and
@@ -312,23 +326,29 @@ export class KvClient implements api.FullKv {
     );
   }
 
-  async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
-    check.revision(options);
-    const { signal, timeoutMs } = options;
-    if (!options.stale) return (await this.transaction({}, { signal, timeoutMs })).revision;
-    const status = await this.#backend.call('status', {}, options).catch(ignoring('permission_denied'));
-    // Some releases of etcd show their status only to an administrator. An empty transaction needs no right.
-    return revisionOf(status ?? (await this.#backend.call('txn', txnOf({}), options)));
+  revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
+    return this.#deliver(async () => {
+      check.revision(options);
+      const { signal, timeoutMs } = options;
+      if (!options.stale) return (await this.#transaction({}, { signal, timeoutMs })).revision;
+      const status = await this.#backend.call('status', {}, options).catch(ignoring('permission_denied'));
+      // Some releases of etcd show their status only to an administrator. An empty transaction needs no right.
+      return revisionOf(status ?? (await this.#backend.call('txn', txnOf({}), options)));
+    });
   }
 
-  async compact(revision: number, options: CallOptions = {}): Promise<void> {
-    check.compact(options);
-    await this.#backend.call('compact', { revision: wholeNumber('revision', revision, 1), physical: false }, options);
+  compact(revision: number, options: CallOptions = {}): Promise<void> {
+    return this.#deliver(async () => {
+      check.compact(options);
+      await this.#backend.call('compact', { revision: wholeNumber('revision', revision, 1), physical: false }, options);
+    });
   }
 
-  async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
-    check.lease(options);
-    return this.#unlessClosed(() => this.#startLease(options));
+  lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
+    return this.#deliver(async () => {
+      check.lease(options);
+      return this.#unlessClosed(() => this.#startLease(options));
+    });
   }
 
   async #startLease(options: api.LeaseOptions): Promise<api.Lease> {
@@ -351,7 +371,11 @@ export class KvClient implements api.FullKv {
     }
   }
 
-  async revoke(lease: api.Lease | bigint, options: CallOptions = {}): Promise<void> {
+  revoke(lease: api.Lease | bigint, options: CallOptions = {}): Promise<void> {
+    return this.#deliver(() => this.#revoke(lease, options));
+  }
+
+  async #revoke(lease: api.Lease | bigint, options: CallOptions): Promise<void> {
     check.revoke(options);
     if (lease instanceof RenewedLease) lease.lose('was revoked');
     const { signal, timeoutMs } = options;
@@ -361,45 +385,49 @@ export class KvClient implements api.FullKv {
       .catch(ignoring('unknown_lease'));
   }
 
-  async register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {
-    check.register(options);
-    return this.#unlessClosed(() => register(this.#context, key, value, options));
+  register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {
+    return this.#deliver(async () => {
+      check.register(options);
+      return this.#unlessClosed(() => register(this.#context, key, value, options));
+    });
   }
 
-  async leases(options: CallOptions = {}): Promise<bigint[]> {
-    check.leases(options);
-    return (await this.#backend.call('leaseLeases', {}, options)).leases.map(({ ID }) => ID);
+  leases(options: CallOptions = {}): Promise<bigint[]> {
+    return this.#deliver(async () => {
+      check.leases(options);
+      return (await this.#backend.call('leaseLeases', {}, options)).leases.map(({ ID }) => ID);
+    });
   }
 
-  async timeToLive(lease: api.Lease | bigint, options: CallOptions = {}): ReturnType<api.Kv['timeToLive']> {
-    check.timeToLive(options);
-    const request = { ID: leaseIdOf(lease), keys: false };
-    const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', request, options);
-    return grantedTTL > 0n ? { ttl: Number(grantedTTL), remaining: Math.max(0, Number(TTL)) } : undefined;
+  timeToLive(lease: api.Lease | bigint, options: CallOptions = {}): ReturnType<api.Kv['timeToLive']> {
+    return this.#deliver(async () => {
+      check.timeToLive(options);
+      const request = { ID: leaseIdOf(lease), keys: false };
+      const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', request, options);
+      return grantedTTL > 0n ? { ttl: Number(grantedTTL), remaining: Math.max(0, Number(TTL)) } : undefined;
+    });
   }
 
-  async lock<T>(
-    name: string,
-    task: (held: api.Holding) => T | PromiseLike<T>,
-    options: api.LockOptions = {},
-  ): Promise<T> {
-    check.lock(options);
-    return lock(this.#context, name, task, options);
+  lock<T>(name: string, task: (held: api.Holding) => T | PromiseLike<T>, options: api.LockOptions = {}): Promise<T> {
+    return this.#deliver(async () => {
+      check.lock(options);
+      return lock(this.#context, name, task, options);
+    });
   }
 
-  async elect<T>(
-    name: string,
-    lead: (held: api.Holding) => T | PromiseLike<T>,
-    options: api.LockOptions = {},
-  ): Promise<T> {
-    check.elect(options);
-    const { signal, ttl, value } = options;
-    return elect(this.#context, name, lead, { signal, ttl, value });
+  elect<T>(name: string, lead: (held: api.Holding) => T | PromiseLike<T>, options: api.LockOptions = {}): Promise<T> {
+    return this.#deliver(async () => {
+      check.elect(options);
+      const { signal, ttl, value } = options;
+      return elect(this.#context, name, lead, { signal, ttl, value });
+    });
   }
 
-  async holder(name: string, options: CallOptions = {}): Promise<api.Entry | undefined> {
-    check.holder(options);
-    return (await holdersOf(this.#backend, name, 1, options))[0];
+  holder(name: string, options: CallOptions = {}): Promise<api.Entry | undefined> {
+    return this.#deliver(async () => {
+      check.holder(options);
+      return (await holdersOf(this.#backend, name, 1, options))[0];
+    });
   }
 
   observe(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<api.Entry | undefined> {
@@ -407,33 +435,37 @@ export class KvClient implements api.FullKv {
     return this.#watchState(keysBelow(name), options.signal, leaders(name));
   }
 
-  async breakLock(name: string, options: CallOptions = {}): Promise<api.Entry[]> {
-    check.breakLock(options);
-    const holders = await holdersOf(this.#backend, name, Infinity, options);
-    await Promise.all(holders.map(({ lease }) => this.revoke(lease!, options)));
-    return holders;
+  breakLock(name: string, options: CallOptions = {}): Promise<api.Entry[]> {
+    return this.#deliver(async () => {
+      check.breakLock(options);
+      const holders = await holdersOf(this.#backend, name, Infinity, options);
+      await Promise.all(holders.map(({ lease }) => this.#revoke(lease!, options)));
+      return holders;
+    });
   }
 
-  async backup(file: string, options: CallOptions = {}): Promise<void> {
-    check.backup(options);
-    const { timeoutMs = this.#defaultTimeoutMs } = options;
-    if (typeof file !== 'string' || file === '') throw invalid('file', 'be a path', file);
-    const isTimeoutValid = timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs > 0);
-    if (!isTimeoutValid) throw invalid('timeoutMs', 'be a positive number', timeoutMs);
-    const write = this.#store.writeBackup?.bind(this.#store);
-    if (!write) throw new SynodError('refused', 'a simulated store has no backups: use `memory: true`');
-    const path = resolve(file);
-    const cancel = new AbortController();
-    const { signal } = cancel;
-    const unfollow = follow(cancel, options.signal, this.#closing.signal);
-    try {
-      await this.#unlessClosed(async () => {
-        const { saveBackup } = await importSaveBackup();
-        await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
-      });
-    } finally {
-      unfollow();
-    }
+  backup(file: string, options: CallOptions = {}): Promise<void> {
+    return this.#deliver(async () => {
+      check.backup(options);
+      const { timeoutMs = this.#defaultTimeoutMs } = options;
+      if (typeof file !== 'string' || file === '') throw invalid('file', 'be a path', file);
+      const isTimeoutValid = timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs > 0);
+      if (!isTimeoutValid) throw invalid('timeoutMs', 'be a positive number', timeoutMs);
+      const write = this.#store.writeBackup?.bind(this.#store);
+      if (!write) throw new SynodError('refused', 'a simulated store has no backups: use `memory: true`');
+      const path = resolve(file);
+      const cancel = new AbortController();
+      const { signal } = cancel;
+      const unfollow = follow(cancel, options.signal, this.#closing.signal);
+      try {
+        await this.#unlessClosed(async () => {
+          const { saveBackup } = await importSaveBackup();
+          await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
+        });
+      } finally {
+        unfollow();
+      }
+    });
   }
 
   close(options?: api.CloseOptions): Promise<void> {
@@ -474,8 +506,17 @@ export class KvClient implements api.FullKv {
     // expires.
     cleanups.stop();
     await this.#backend.close();
-    // The callers of the last tasks get their results first, because a program may exit as soon as this resolves.
+    // The callers of the last tasks and calls get their results first, because a program may exit as soon as this resolves.
     if (graceMs > 0) await nextTurn(this.#context.clock);
+    await this.#context.clock.results?.turn();
+  }
+
+  /**
+   * Makes one of the program's calls, and passes its outcome on in its turn. The requests within the call do not wait for
+   * a turn, so a call of several requests keeps its place among the results.
+   */
+  #deliver<T>(call: () => Promise<T>): Promise<T> {
+    return deliver(this.#context.clock, call());
   }
 
   /**
@@ -542,7 +583,7 @@ export class KvClient implements api.FullKv {
       return this.#callAt(place, method, request, options);
     };
     try {
-      return await afterTimers(this.#context.clock, this.#ttls.withEach(wanted, options, write));
+      return await this.#ttls.withEach(wanted, options, write);
     } finally {
       place.leave();
     }

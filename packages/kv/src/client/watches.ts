@@ -5,6 +5,7 @@ import type { KvClock } from '../common/clock.js';
 import { follow } from '../common/signals.js';
 import type { RunningAttempts } from './locks/running-attempts.js';
 import type { OutageWarner } from './outage-warner.js';
+import { WatchTurns, type EventBatch } from './watch-turns.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */
 export class Watches {
@@ -26,7 +27,7 @@ export class Watches {
    * Opens a watch. `begin` is called at once, and finds the start revision. `source` is called with that result when
    * the caller starts to iterate, and yields batches, which `itemsOf` unpacks.
    */
-  open<Batch, T>(
+  open<Batch extends EventBatch, T>(
     key: Buffer,
     given: AbortSignal | undefined,
     begin: (signal: AbortSignal) => Promise<Listing>,
@@ -36,12 +37,14 @@ export class Watches {
     const [closing, controller] = [this.#closing, new AbortController()];
     const { signal } = controller;
     const unfollow = follow(controller, given, closing);
+    // The reader may never ask again, and the caller's signal must not keep a closed client in memory.
+    follow({ abort: unfollow }, signal);
     const start = begin(signal);
     // This client's later writes wait until the watch has found its start revision, so that the watch includes them.
     const { leave } = this.#order.take();
     start.then(leave, leave);
     const waits = this.#waits;
-    const clock = this.#clock;
+    const { results } = this.#clock;
     const callFailed = this.#attempts.beginLongCall();
     const items = (async function* () {
       const endWait = waits.begin('the watch of', key);
@@ -49,29 +52,32 @@ export class Watches {
       let isAborted = false;
       const abort = (): void => {
         isAborted = true;
-        // Unregister from the `OutageWarner` here too, because the `finally` below never runs if the reader has stopped
+        // Unregister from the `OutageWarner` here, because the `finally` below never runs if the reader has stopped
         // calling `next`.
         endWait();
       };
       follow({ abort }, signal);
+      const turns = results && new WatchTurns<Batch>(results);
       try {
-        for await (const batch of source(await start, signal)) {
+        const batches = source(await start, signal);
+        for await (const batch of turns?.over(batches) ?? batches) {
           for (const item of itemsOf(batch)) {
-            const turn = clock.turnForResult?.();
-            if (turn) await turn;
+            if (turns && !isAborted) await turns.turn();
             if (isAborted) break;
             yield item;
           }
         }
       } catch (error) {
+        if (turns && !isAborted) await turns.turn();
         if (!isAborted) throw error;
       } finally {
-        endWait();
-        unfollow();
+        // Unless the signal has fired already, this unregisters the watch, and ends a read that it has begun ahead.
+        controller.abort('ended');
       }
       if (signal.reason !== closing.reason) return;
       // A task that reads this watch goes on as if it had seen all that it was waiting for.
       callFailed(closing.reason);
+      if (results) await results.turn();
       if ((closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
     })();
     // Make `return` abort the watch first. A generator's own `return` would wait until the next item arrives.
@@ -79,7 +85,6 @@ export class Watches {
     return Object.assign(items, {
       return: () => {
         controller.abort('returned'); // without a reason, `abort` would build an error
-        unfollow();
         return end(undefined);
       },
     });

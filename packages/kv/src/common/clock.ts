@@ -1,9 +1,9 @@
 // The clock interface of the store and its client, and timers on top of it. A test or a simulator can pass its own
 // clock. Some code, such as logins, downloads and shared stores, uses `realClock` directly.
 import { systemClock, type Clock, type Time } from '@synod/kernel';
-import { realTime } from '@synod/kernel/internal/real-time';
+import { hasOriginalTimers, realTime } from '@synod/kernel/internal/real-time';
 import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
-import { turnForResult } from './turn-limit.js';
+import { ResultQueue } from './result-queue.js';
 
 /** The kernel's clock, with some optional methods. */
 export interface KvClock extends Clock {
@@ -13,15 +13,16 @@ export interface KvClock extends Clock {
   wallSet?(): AbortSignal;
   /** Like `at`, but the timer does not keep the process alive. */
   atInBackground?(time: Time, task: () => void): () => void;
-  /** Undefined if a result may reach the program now, and otherwise a promise that resolves when it may. */
-  turnForResult?(): Promise<void> | undefined;
+  /** Where results wait for the program's timers. Without it, they reach the program at once. */
+  readonly results?: ResultQueue | undefined;
 }
 
 export const realClock: KvClock = {
   ...systemClock,
   wall: () => realTime.wall(),
   atInBackground: (time, task) => backgroundClock.at(time, task),
-  turnForResult,
+  // Results must not wait for a fake timer, which may never run.
+  results: hasOriginalTimers ? new ResultQueue() : undefined,
 };
 
 interface TimerOptions {
@@ -63,14 +64,9 @@ export function sleep(clock: KvClock, ms: number, options?: TimerOptions): Promi
   return new Promise((resolve) => after(clock, ms, () => resolve(undefined), options));
 }
 
-/** Passes the outcome of a call on once the program's timers have had their turn (see turn-limit.ts). */
-export function afterTimers<T>(clock: KvClock, call: Promise<T>): Promise<T> {
-  if (!clock.turnForResult) return call;
-  const pass = (): Promise<T> => call;
-  return call.then(
-    (result) => clock.turnForResult!()?.then(pass) ?? result,
-    () => clock.turnForResult!()?.then(pass) ?? call,
-  );
+/** Passes the outcome of a call on to the program in its turn (see result-queue.ts). */
+export function deliver<T>(clock: KvClock, call: Promise<T>): Promise<T> {
+  return clock.results?.deliver(call) ?? call;
 }
 
 /** Lets other work run between two slices of a long task. */

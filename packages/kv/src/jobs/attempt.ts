@@ -211,6 +211,9 @@ export class Attempt<T> {
     const isRecorded = await this.#run.recordStart(hold);
     if (!isRecorded) return;
 
+    // The start of a task waits like a result, because the program's work follows it.
+    const { results } = this.#store.context.clock;
+    if (results) await results.turn();
     const end = await this.#runTask(hold);
     await Promise.all(this.#notes);
     await this.#run.recordEnd(hold, end);

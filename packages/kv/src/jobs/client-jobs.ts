@@ -3,6 +3,7 @@ import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../protocol/api
 import type { ClientParts } from '../client/context.js';
 import { partsOf } from '../client/kv-client.js';
 import { invalid, optionCheck, wholeNumber } from '../protocol/requests.js';
+import { deliver } from '../common/clock.js';
 import { follow } from '../common/signals.js';
 import type { Job, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName } from './checks.js';
@@ -59,7 +60,8 @@ export class ClientJobs {
     task: (held: Holding) => T | PromiseLike<T>,
     options: RunOnceOptions,
   ): Promise<RunOnceResult<T>> {
-    return new OnceCall(this.#records, name, task, options).run();
+    const call = new OnceCall(this.#records, name, task, options);
+    return deliver(this.#parts.context.clock, call.run());
   }
 
   defineJob<T>(name: string, task: JobTask<T>, options: JobOptions): Job<T> {
@@ -140,7 +142,7 @@ export class ClientJobs {
   #jobOf<T>(name: string, worker: JobWorker<T>): Job<T> {
     return {
       name,
-      run: (id, callOptions = {}) => worker.run(id, callOptions),
+      run: (id, callOptions = {}) => deliver(this.#parts.context.clock, worker.run(id, callOptions)),
       runs: (runsOptions = {}) => this.listRuns(name, runsOptions),
     };
   }

@@ -5,7 +5,7 @@ import { SynodError } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../../protocol/api.js';
-import { after, type KvClock } from '../../common/clock.js';
+import { after, deliver, type KvClock } from '../../common/clock.js';
 import { hasCode } from '../../protocol/errors.js';
 import type { BackendOptions } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
@@ -178,7 +178,7 @@ export class RenewedLease implements Lease {
     const timeoutMs = Math.min(this.#ttlMs, 10_000);
     if (this.id === 0n) this.#revoked = Promise.resolve();
     else if (this.#owner) this.#revoked = cleanups.run(this.#owner.revoke, timeoutMs);
-    else this.#revoked = cleanups.revoke(this.id, timeoutMs);
+    else this.#revoked = deliver(this.#clock, cleanups.revoke(this.id, timeoutMs));
     for (const undo of this.#undo) undo();
     const forget = (): void => void ownLeases.delete(this.id);
     this.#revoked.then(forget, forget);

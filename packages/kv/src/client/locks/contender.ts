@@ -4,7 +4,7 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, LockOptions, Value } from '../../protocol/api.js';
-import { after, sleep } from '../../common/clock.js';
+import { after, deliver, sleep } from '../../common/clock.js';
 import { contenderKeyOf, type JoinResponse } from '../../protocol/lock-calls.js';
 import type { BackendOptions } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
@@ -311,7 +311,8 @@ export class Contender {
 
   #holding(): Holding {
     const guard = guardOf(this.#key, this.#token, this.#lease.id);
-    const setValue: Holding['setValue'] = (value, options = {}) => this.#setValue(guard, value, options);
+    const setValue: Holding['setValue'] = (value, options = {}) =>
+      deliver(this.#context.clock, this.#setValue(guard, value, options));
     return withLazySignal({ token: this.#token, guard, setValue }, this.#controller);
   }
 

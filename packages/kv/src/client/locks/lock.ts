@@ -5,6 +5,7 @@ import { checkFunction, checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
 import type { LockOptions } from '../../protocol/api.js';
 import { after } from '../../common/clock.js';
+import type { ResultQueue } from '../../common/result-queue.js';
 import { hasCode, isTransient } from '../../protocol/errors.js';
 import type { ClientContext } from '../context.js';
 import { Contender, type Task } from './contender.js';
@@ -22,7 +23,8 @@ let defaultValue: Buffer | undefined;
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
   checkWait(task, options);
   try {
-    const holder = await acquire(context, name, options, context.attempts.locksEnd);
+    const acquisition = new Acquisition(context, name, options, context.attempts.locksEnd);
+    const holder = await acquisition.run(context.clock.results);
     const outcome = await runTask(holder, `the task of the lock ${name}`, task);
     if ('lost' in outcome) throw outcome.lost;
     if (mayBeCutShort(context, holder)) context.attempts.callFailed(context.closing.reason);
@@ -42,7 +44,8 @@ export async function elect<T>(context: ClientContext, name: string, lead: Task<
   const callFailed = attempts.beginLongCall();
   try {
     for (;;) {
-      const holder = await acquire(context, name, { ...options, timeoutMs: Infinity }, closed);
+      const acquisition = new Acquisition(context, name, { ...options, timeoutMs: Infinity }, closed);
+      const holder = await acquisition.run(context.clock.results);
       const outcome = await runTask(holder, `the leader's task of ${name}`, lead);
       if ('lost' in outcome) continue;
       if (mayBeCutShort(context, holder)) callFailed(closing.reason);
@@ -118,7 +121,8 @@ class Acquisition {
     this.#value = valueOf(options);
   }
 
-  async run(): Promise<Contender> {
+  /** @param results - Given if a task of the program starts next. That start waits there for its turn, like a result. */
+  async run(results?: ResultQueue): Promise<Contender> {
     const { clock, waits } = this.#context;
     const endWait = waits.begin('the wait for the lock', prefixOf(this.#name));
     const abort = (): void => {
@@ -133,7 +137,11 @@ class Acquisition {
         this.#closed.throwIfAborted();
         const contender = new Contender(this.#context, this.#name, this.#options);
         const outcome = await this.#queue(contender);
-        if (outcome.standing === 'holds' && !contender.isLost && !this.#over.aborted) return contender;
+        const isGranted = outcome.standing === 'holds' && !this.#over.aborted;
+        if (isGranted && results) await results.turn();
+        // The lock was granted in time, so the time limit no longer counts. All else may have happened during the turn.
+        const isCancelled = this.#closed.aborted || this.#options.signal?.aborted === true;
+        if (isGranted && !contender.isLost && !isCancelled) return contender;
         await this.#withdraw(contender, outcome);
       }
     } finally {

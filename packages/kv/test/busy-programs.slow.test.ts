@@ -1,0 +1,257 @@
+// Programs that work between their calls, on a store in memory and a scripted event loop.
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { afterAll, afterEach, expect, jest, test } from '@jest/globals';
+import { seededRandom } from '@synod/simulator';
+import { KvClient } from '../src/client/kv-client.js';
+import { withJobs } from '../src/jobs/client-jobs.js';
+import type { Backend } from '../src/protocol/protocol.js';
+import { runOnce } from '../src/run-once.js';
+import { startNode } from '../src/server/start-node.js';
+import { ScriptedLoop } from './scripted-loop.js';
+
+const loop = new ScriptedLoop();
+const clients: KvClient[] = [];
+afterEach(async () => {
+  for (const kv of clients.splice(0)) await loop.runUntil(kv.close());
+});
+afterAll(() => void jest.restoreAllMocks());
+
+/** `arrivals` has the callback of the event loop in which the store has answered for a key, or has made a revision. */
+async function openStore() {
+  const { node, stop } = await loop.runUntil(startNode({ memory: true } as never));
+  const arrivals = new Map<string | number, number>();
+  const backend = node.backend(stop);
+  const call: Backend['call'] = (method, request, options) => {
+    const response = backend.call(method, request, options);
+    const note = () => 'key' in request && arrivals.set(String(request.key), loop.callback);
+    response.then(note, note);
+    return response;
+  };
+  node.onChanged.add(() => {
+    for (let revision = node.machine.state.store.revision; revision > 0 && !arrivals.has(revision); revision--) {
+      arrivals.set(revision, loop.callback);
+    }
+  });
+  const kv = withJobs(new KvClient({ ...backend, call }, undefined));
+  clients.push(kv);
+  // A new store enables its feature level.
+  await loop.runUntil(new Promise<void>((resolve) => loop.after(2_000, resolve)));
+  return { kv, arrivals };
+}
+
+function times<T>(count: number, make: (i: number) => T): T[] {
+  return Array.from({ length: count }, (_, i) => make(i));
+}
+
+/** Passes an outcome on through `depth` async functions, as the layers of a program do. */
+async function through<T>(depth: number, call: Promise<T>): Promise<T> {
+  return depth === 0 ? await call : await through(depth - 1, call);
+}
+
+async function runRandomProgram(seed: number): Promise<void> {
+  const random = seededRandom(seed);
+  const pick = <T>(choices: readonly T[]) => choices[Math.floor(random() * choices.length)]!;
+  const { kv, arrivals } = await openStore();
+  const calls: ((key: string) => Promise<unknown>)[] = [
+    (key) => kv.put(key, ''),
+    (key) => kv.put(key, '', { ttl: 600 }),
+    (key) => kv.increment(key),
+    (key) => kv.get(key),
+    (key) => kv.get(key, { stale: true }),
+    (key) => assert.rejects(kv.get(key, { revision: 1e9 })),
+  ];
+  const loops = 1 + Math.floor(random() * 5);
+  const handlers = Math.floor(random() * 6);
+  const callsEach = 12;
+
+  let lastArrival = 0;
+  const received = (subject: string | number) => {
+    const arrival = arrivals.get(subject)!;
+    assert.ok(arrival >= lastArrival, `seed ${seed}: ${subject} was overtaken by a later result`);
+    lastArrival = arrival;
+  };
+
+  let steps = 0;
+  let isTimerDue = false;
+  const step = (ms: number) => {
+    assert.ok(!isTimerDue, `seed ${seed}: no timer ran after a long step`);
+    if (ms >= 50) {
+      isTimerDue = true;
+      loop.after(1, () => (isTimerDue = false));
+    }
+    steps++;
+    loop.work(ms);
+  };
+
+  const callAndWork = async (key: string) => {
+    const stepsBefore = steps;
+    await pick(calls)(key);
+    received(key);
+    // A call makes up to two requests, and then waits for one result of each other caller at most.
+    const waited = steps - stepsBefore;
+    assert.ok(waited <= 3 * (loops + handlers), `seed ${seed}: ${key} has waited for ${waited} steps of others`);
+    step(pick([0, 20, 100, 100]));
+  };
+  const runLoop = async (i: number) => {
+    for (let n = 0; n < callsEach; n++) await callAndWork(`key/loop ${i}, call ${n}`);
+  };
+  const serveVisitor = async (i: number) => {
+    for (let n = 0; n < callsEach; n++) {
+      await loop.io();
+      loop.work(pick([0, 20]));
+      await callAndWork(`key/visitor ${i}, call ${n}`);
+    }
+  };
+  const readWatch = async () => {
+    for await (const { key, revision } of kv.watch('key/', { prefix: true })) {
+      received(revision);
+      loop.work(pick([0, 0, 5]));
+      if (key === 'key/end') return;
+    }
+  };
+
+  const watches = times(1 + Math.floor(random() * 2), readWatch);
+  const callers = kv
+    .put('start', '')
+    .then(() => Promise.all([...times(loops, runLoop), ...times(handlers, serveVisitor)]));
+  await loop.runUntil(Promise.all([...watches, callers.then(() => kv.put('key/end', ''))]));
+}
+
+test.each(times(20, (i) => i + 1))(
+  'random loops, handlers and watches get their results in order and in time, and timers run: seed %i',
+  runRandomProgram,
+);
+
+test('the result of a read reaches a deep caller before the later event of its change', async () => {
+  const { kv } = await openStore();
+  const seen: string[] = [];
+  const program = async () => {
+    const changes = kv.watch('key');
+    await kv.put('other', '');
+    const event = changes.next().then(() => seen.push('event'));
+    loop.work(100);
+    const read = through(50, kv.get('key', { stale: true })).then(() => seen.push('old value'));
+    await Promise.all([read, event, kv.put('key', 'new')]);
+  };
+  await loop.runUntil(program());
+  expect(seen).toEqual(['old value', 'event']);
+});
+
+test.each<[string, (kv: KvClient) => Promise<unknown>]>([
+  ['increment', (kv) => kv.increment('counter')],
+  ['put with ttl', (kv) => kv.put('key', '', { ttl: 60 })],
+  ['list of several pages', (kv) => kv.list('page/')],
+  ['lock', (kv) => kv.lock('free', () => {})],
+  ['runOnce', (kv) => runOnce(kv, 'once', () => {})],
+])('a call beside a busy loop waits for a few of its steps: %s', async (_, call) => {
+  const { kv } = await openStore();
+  await loop.runUntil(Promise.all(times(600, (i) => kv.put(`page/${i}`, ''))));
+  let steps = 0;
+  const busy = async () => {
+    for (; steps < 30; steps++) {
+      await kv.get('key', { stale: true });
+      loop.work(100);
+    }
+  };
+  const waited = async () => {
+    await call(kv);
+    return steps;
+  };
+  const [, stepsWaited] = await loop.runUntil(Promise.all([busy(), waited()]));
+  expect(stepsWaited).toBeLessThanOrEqual(6);
+});
+
+test('a long listing with a slow reader lets other results pass', async () => {
+  const { kv } = await openStore();
+  await loop.runUntil(Promise.all(times(40, (i) => kv.put(`item/${i}`, ''))));
+  let events = 0;
+  let eventsBeforeResult: Promise<number> | undefined;
+  const read = async () => {
+    for await (const { last } of kv.watch('item/', { prefix: true, initial: true })) {
+      events++;
+      eventsBeforeResult ??= kv.increment('counter').then(() => events);
+      loop.work(100);
+      if (last) return;
+    }
+  };
+  await loop.runUntil(read());
+  expect(await eventsBeforeResult).toBeLessThanOrEqual(6);
+});
+
+test.each<[string, (kv: KvClient, name: string, task: () => Promise<void>) => Promise<unknown>]>([
+  ['lock', (kv, name, task) => kv.lock(name, task, { ttl: 2 })],
+  [
+    'runOnce',
+    (kv, name, task) => runOnce(kv, name, ({ signal }) => task().then(() => signal.throwIfAborted()), { ttl: 2 }),
+  ],
+])('thirty busy loops keep their locks, although a round of their steps outlasts the TTL: %s', async (_, hold) => {
+  const { kv } = await openStore();
+  let starts = 0;
+  const task = async () => {
+    starts++;
+    for (let step = 0; step < 4; step++) {
+      loop.work(100);
+      await through(2, kv.increment('steps'));
+    }
+  };
+  await loop.runUntil(Promise.all(times(30, (i) => hold(kv, `task ${i}`, task))));
+  expect(starts).toBe(30);
+});
+
+test('a task does not start if its lock is lost while its start waits, and starts under the next lock', async () => {
+  const { kv } = await openStore();
+  const lostAtStart: boolean[] = [];
+  const first = kv.lock('first', () => loop.work(3_000), { ttl: 60 });
+  const second = kv.lock('second', ({ signal }) => void lostAtStart.push(signal.aborted), { ttl: 2 });
+  await loop.runUntil(Promise.all([first, second]));
+  expect(lostAtStart).toEqual([false]);
+});
+
+test('a lock that was granted within its time limit does not time out while its start waits', async () => {
+  const { kv } = await openStore();
+  const locks = times(5, (i) => kv.lock(`lock ${i}`, () => loop.work(100), { timeoutMs: 150 }));
+  await expect(loop.runUntil(Promise.all(locks))).resolves.toHaveLength(5);
+});
+
+test('close resolves only after every waiting result has been settled', async () => {
+  const { kv } = await openStore();
+  let settled = 0;
+  const onSettled = () => {
+    settled++;
+    loop.work(100);
+  };
+  const program = async () => {
+    const event = kv.watch('key').next();
+    await kv.put('other', '');
+    loop.work(100);
+    const reads = times(10, (i) => kv.get('key', { stale: true, revision: i % 2 ? 1 : 1e9 }));
+    for (const call of [event, ...reads]) call.then(onSettled, onSettled);
+    await kv.close();
+    return settled;
+  };
+  expect(await loop.runUntil(program())).toBe(11);
+});
+
+test("a watch that is left without return leaves nothing on its caller's signal once the client has closed", async () => {
+  const { kv } = await openStore();
+  const { signal } = new AbortController();
+  const unread = kv.watch('key', { signal });
+  const readOnce = kv.watch('key', { signal });
+  await loop.runUntil(Promise.all([readOnce.next(), kv.put('key', '')]));
+  await loop.runUntil(kv.close());
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+  expect(await loop.runUntil(unread.next())).toMatchObject({ done: true });
+});
+
+test('a watch that has read ahead ends at once when its reader throws into it', async () => {
+  const { kv } = await openStore();
+  const program = async () => {
+    const changes = kv.watch('key');
+    await kv.put('key', '');
+    loop.work(100);
+    await changes.next();
+    await changes.throw!(new Error('enough'));
+  };
+  await expect(loop.runUntil(program())).rejects.toThrow('enough');
+});
