@@ -1897,6 +1897,22 @@ export const mutants = [
     killedBy: heldAhead('previous run is refused'),
   },
   {
+    name: 'an end that deletes the lock before the signal has fired',
+    rule: "a task's signal fires before its lock is given up",
+    file: 'src/jobs/queue/queued-run.ts',
+    find: '    if (goesAhead) contender.signalRelease();\n',
+    replace: '',
+    killedBy: { file: 'src/jobs/queue/task-signal.test.ts', test: 'a task that returns' },
+  },
+  {
+    name: 'an end that deletes the lock before the signal has fired, in the simulation',
+    rule: "a task's signal fires before its lock is given up",
+    file: 'src/jobs/queue/queued-run.ts',
+    find: '    if (goesAhead) contender.signalRelease();\n',
+    replace: '',
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'signals its task before another worker starts' },
+  },
+  {
     name: "a record's lease that the server does not bind",
     rule: 'a deleted record leaves no lease behind',
     file: 'src/node/record-leases.ts',

@@ -1,5 +1,6 @@
 import { invariant } from '@synod/kernel';
 import type { RunOnceResult } from '../protocol/api.js';
+import type { JobContext } from '../jobs/api.js';
 import { attemptOf, parseRecord, type RunRecord } from '../jobs/attempts.js';
 import { keysOfJob } from '../protocol/job-keys.js';
 import type { Change } from '../store/revisions.js';
@@ -34,6 +35,8 @@ export class JobChecks {
   readonly #mayWait = new Set<string>();
   /** Has `WORKER JOB` for each worker that has started a task of that job. */
   readonly #atWork = new Set<string>();
+  /** The contexts of the tasks that have returned or thrown, and that no later task of their job has followed yet. */
+  readonly #ended = new Map<Start, JobContext>();
 
   constructor(truth: Truth) {
     this.#truth = truth;
@@ -47,7 +50,10 @@ export class JobChecks {
     if (!this.#atWork.has(`${worker} ${job}`)) this.#mayWait.add(keysOfJob(job).open + run);
   }
 
-  /** Checks that a starting task has a recorded attempt of this worker, and that the attempt starts only once. */
+  /**
+   * Checks that a starting task has a recorded attempt of this worker, that the attempt starts only once, and that the
+   * tasks before it have got their signals.
+   */
   started({ job, run }: Run, number: number, worker: string): Start {
     const versions = this.#versionsOf(keysOfJob(job).open + run);
     const attempts = versions.flatMap((version) => parseRecord(version.value).attempts);
@@ -57,7 +63,32 @@ export class JobChecks {
     const start = { job, run, token: attempt.token, isComplete: false, hasLeftOutWork: false, hasMisbehaved: false };
     this.#starts.set(attempt.token, start);
     this.#atWork.add(`${worker} ${job}`);
+    this.#checkSignalsBefore(start);
     return start;
+  }
+
+  /** Notes that a task has returned or thrown. */
+  ended(start: Start, context: JobContext): void {
+    this.#ended.set(start, context);
+  }
+
+  /**
+   * Checks that the signals of the job's earlier tasks have fired, so that no work which they have left running goes on
+   * beside this one. A worker whose lock has expired may not know that yet.
+   */
+  #checkSignalsBefore(next: Start): void {
+    for (const [earlier, context] of this.#ended) {
+      if (earlier.job !== next.job || earlier.token > next.token) continue;
+      this.#ended.delete(earlier);
+      if (this.#hasLockExpired(earlier)) continue;
+      invariant(context.signal.aborted, () => `the signal of the run ${earlier.run} fires before ${next.run} starts`);
+    }
+  }
+
+  #hasLockExpired({ job, token }: Start): boolean {
+    const prefix = `${keysOfJob(job).lock}/`;
+    const joined = this.#truth.changes.find(({ key, mod }) => mod === token && key.startsWith(prefix));
+    return this.#truth.expired.has(joined!.lease);
   }
 
   /**

@@ -194,8 +194,12 @@ export class JobWorkers {
     if (!start) throw new SynodError('internal', 'the run has ended with a violation');
     this.#startedAt.set(start.token, this.#simulation.now);
     const behave = (): Promise<void> => this.#behave(worker, plan, start, context);
-    if (plan.isBlind) await behave();
-    else await this.#workload.hold(worker, keysOfJob(job).lock, jobDefinitions[job].ttl, context, behave);
+    try {
+      if (plan.isBlind) await behave();
+      else await this.#workload.hold(worker, keysOfJob(job).lock, jobDefinitions[job].ttl, context, behave);
+    } finally {
+      this.#checks.ended(start, context);
+    }
     start.isComplete = !start.hasLeftOutWork && (plan.isBlind || !context.signal.aborted);
     return start.token;
   }

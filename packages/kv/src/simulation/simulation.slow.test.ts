@@ -119,6 +119,20 @@ test('(large) a worker that stops in a backlog leaves the lock of its job to the
   }
 }, 300_000);
 
+test('a worker with a backlog and a slow link signals its task before another worker starts', async () => {
+  // The store of this seed has all feature levels, so the end of a run can delete the lock.
+  const plan = kvSystem.plan(3, { forMs: 5_000 });
+  const run = { type: 'job-run', worker: 0, job: 'ticks', behaviours: [], holdMs: 1_500, isBlind: false };
+  const operations = [
+    { at: 2_000, ...run, run: 'first' },
+    { at: 2_000, ...run, run: 'second' },
+    // By now, the other workers wait for the lock.
+    { at: 3_300, type: 'job-trouble', worker: 0, trouble: 'delay', ms: 400, forMs: 1_500 },
+  ];
+  const { violation } = await Tape.of(kvSystem, { ...plan, network: {}, disk: {}, faults: [], operations });
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 test('(large) two workers that pass a pause together drop the ticks before it once', async () => {
   const plan = kvSystem.plan(20);
   const { violation } = await Tape.of(kvSystem, { ...plan, operations: plan.operations.filter(isOfSchedule) });

@@ -219,11 +219,19 @@ export class Contender {
   }
 
   /**
+   * Fires the task's signal, to stop any work that the task has left running. `release` does this itself. A holder that
+   * deletes its key in another way must call this first, because the next holder may start before the answer arrives.
+   */
+  signalRelease(): void {
+    this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
+  }
+
+  /**
    * Releases the lock, or leaves its queue. Waits up to a second, and goes on in the background. Resolves to whether
    * the first attempt has succeeded in that time.
    */
   release(): Promise<boolean> {
-    this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
+    this.signalRelease();
     // Do not wait for retries if the lock is lost. The store may be gone, and the caller should learn of the loss
     // without delay.
     const awaitsRepeats = !this.isLost;

@@ -245,6 +245,9 @@ export class QueuedRun<T> implements Run<T> {
       isPipelined: this.#store.canPipeline,
       reads: [key],
     };
+    // Work that the task has left running must stop before another worker can get the lock. The attempt's outcome is
+    // already decided, so the signal cannot change it.
+    if (goesAhead) contender.signalRelease();
     const committed = this.#request(hold, (limits) => this.#store.commit(commit, limits));
     if (goesAhead) this.#lock.requestAhead();
     const [stored] = await committed;
