@@ -1,6 +1,7 @@
 import type { CallOptions } from '@synod/replica';
 import type { Condition } from '../protocol/api.js';
-import { isTtlLease, type KeyValue } from '../protocol/protocol.js';
+import { endsWithKey } from '../protocol/key-leases.js';
+import type { KeyValue } from '../protocol/protocol.js';
 import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 
@@ -102,7 +103,7 @@ export class GuardedRecord {
     // Ignore a version older than the cached one. The answers to two writes may overtake each other.
     if (former && stored && stored.modRevision < former.modRevision) return;
     this.#stored = stored;
-    const hasLeftLease = former && stored && former.lease !== stored.lease && isTtlLease(former.lease);
+    const hasLeftLease = former && stored && former.lease !== stored.lease && endsWithKey(former.lease, former.key);
     if (hasLeftLease) void this.#store.context.cleanups.revoke(former.lease);
   }
 }

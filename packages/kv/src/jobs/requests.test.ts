@@ -224,3 +224,13 @@ test("the lease of a run's end that is refused for a lost lock is revoked", asyn
   const { lease } = (await observer.get('run-once/ended/mail/monday'))!;
   expect(await observer.leases()).toEqual([lease]);
 });
+
+test('a client revokes the lease of a deleted record on a store that does not end it, as etcd after an import', async () => {
+  const { store, observer, kv } = await startWith(() => ({ endsTtlLeases: () => false }));
+  const { ID: lease } = await partsOf(observer).context.backend.call('leaseGrant', { ID: 0n, TTL: 86_400n }, {});
+  // The server does not bind the lease of a put.
+  await observer.put('run-once/ended/mail/monday', newRecord(0), { lease });
+  await store.advanceUntil(retireJob(kv, 'mail'));
+  await store.advanceUntil(kv.close());
+  expect(await observer.leases()).toEqual([]);
+});

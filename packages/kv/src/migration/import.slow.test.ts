@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
-import { afterEach, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
 import { TestClock } from '@synod/kernel/testing';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { seededRandom } from '@synod/simulator';
 import { startTestCluster } from '@synod/replica/testing';
-import { startCluster } from '../../test/cluster.js';
+import { gate, startCluster } from '../../test/cluster.js';
 import { keysOf, putOf, rangeOf, txnOf } from '../protocol/requests.js';
+import { defineJob } from '../define-job.js';
 import { isTransient } from '../protocol/errors.js';
 import { Importer, importInto } from './import.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
@@ -144,6 +145,61 @@ test('an unfinished import refuses every call, and its leases get their whole TT
     await clock.advance(ms);
     expect(await call('range', rangeOf(keysOf('short')), {})).toMatchObject({ count });
   }
+});
+
+describe('the leases of imported records', () => {
+  const record = 'run-once/ended/mail/monday';
+
+  async function setUpWithRecord() {
+    const setting = await setUp();
+    const { source, sourceClock, cluster } = setting;
+    await sourceClock.advance(1_000);
+    await sourceClock.advanceUntil(defineJob(source, 'mail', () => 'sent').run('monday'));
+    const { lease } = (await source.get(record))!;
+    const isBound = () => cluster.ids.some((id) => cluster.machine(id).machine.state.leases.get(lease!)?.isBound);
+    /** Puts `submit` in place of each server's own, for the command `bind`. */
+    const interceptBinds = (submit: (send: Send) => Promise<unknown>) =>
+      cluster.replicas.map((replica) => {
+        const original = replica.submit.bind(replica);
+        return jest.spyOn(replica, 'submit').mockImplementation((command, options) => {
+          const send = () => original(command, options);
+          return command.type === 'bind' ? (submit(send) as ReturnType<typeof send>) : send();
+        });
+      });
+    return { ...setting, isBound, interceptBinds };
+  }
+
+  test('end with their keys, and other leases do not', async () => {
+    const { run, call, clock } = await setUpWithRecord();
+    await run();
+    await call('txn', txnOf({ then: [{ delete: record }, { delete: 'leased' }] }), {});
+    await clock.advance(90_000);
+    const { leases } = await call('leaseLeases', {}, {});
+    expect(leases).toEqual([{ ID: -7n }]);
+  });
+
+  test('do not fail the import if they cannot be bound, and a repeat of its last step binds them', async () => {
+    const { run, interceptBinds, isBound } = await setUpWithRecord();
+    const spies = interceptBinds(() => Promise.reject(new SynodError('unavailable', 'no leader')));
+    await run(async ({ totals }, send) => {
+      if (!totals) return send();
+      await send();
+      expect(isBound()).toBe(false);
+      for (const spy of spies) spy.mockRestore();
+      return send();
+    });
+    expect(isBound()).toBe(true);
+  });
+
+  test('are bound after the answer to the import if that takes long', async () => {
+    const { run, clock, interceptBinds, isBound } = await setUpWithRecord();
+    const mayBind = gate();
+    interceptBinds((send) => mayBind.then(send));
+    await run();
+    mayBind.open();
+    await clock.advance(100);
+    expect(isBound()).toBe(true);
+  });
 });
 
 test("a watch resumes after the source's revision, and an earlier one is compacted", async () => {

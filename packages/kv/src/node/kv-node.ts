@@ -7,7 +7,8 @@ import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus 
 import { follow, waitWithin } from '../common/signals.js';
 import { nextTurn, realClock, type KvClock } from '../common/clock.js';
 import { EtcdError, notOffered, type Refusal } from '../protocol/errors.js';
-import { isLocal, isRead, isTtlLease, newLeaseId } from '../protocol/protocol.js';
+import { endsWithKey } from '../protocol/key-leases.js';
+import { isLocal, isRead, newLeaseId } from '../protocol/protocol.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol/protocol.js';
 import { importLevel, lockLevel, type Command, type LoggedMethod } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
@@ -20,7 +21,7 @@ import { comfortableStoreBytes } from '../common/heap-limit.js';
 import { Increments } from './increments.js';
 import { OffHeap } from './off-heap.js';
 import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
-import { unmarkedRecordLeasesOf } from './record-leases.js';
+import { bindImportedRecords, unmarkedRecordLeasesOf } from './record-leases.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { writeWarning } from './write-warning.js';
 import { WatchIndex } from './watch-index.js';
@@ -36,6 +37,11 @@ export const etcdVersion = '3.5.13';
  * write cannot yield, so if it changes more keys than this, the time that it takes is not counted against leases.
  */
 const sliceKeys = 2_048;
+/**
+ * The time limits of the `bind` commands after an import: how long the import's answer waits for all of them, and the
+ * timeout of each.
+ */
+const importBindMs = { wait: 1_000, timeout: 30_000 };
 
 type Result = ReturnType<KvMachine['apply']>;
 /**
@@ -371,7 +377,7 @@ export class KvNode implements Omit<Backend, 'close'> {
         if (!error.definite) options.onLate?.({ header: undefined, ID, TTL, error: '' });
         throw error;
       });
-      const bind = (): Promise<unknown> | undefined => (isTtlLease(ID) ? this.#bind(ID, options) : undefined);
+      const bind = (): Promise<unknown> | undefined => (endsWithKey(ID) ? this.#bind(ID, options) : undefined);
       // Submit `bind` together with the grant if possible. Otherwise try again after the grant: a lagging server may
       // learn only by then that the feature level allows it.
       const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
@@ -380,9 +386,12 @@ export class KvNode implements Omit<Backend, 'close'> {
     import: async (request, options) => {
       await this.#sync(options);
       if ((this.machine.state.level ?? 1) < importLevel) throw new EtcdError('oldMember');
-      return this.#submit('import', request, options).catch((error: SynodError) => {
+      const response = await this.#submit('import', request, options).catch((error: SynodError) => {
         throw error.code === 'invalid_argument' ? new EtcdError('tooLarge') : error;
       });
+      const isLastStep = request.totals !== undefined;
+      if (isLastStep) await this.#bindAfterImport();
+      return response;
     },
     leaseRevoke: (request, options) => this.#submit('leaseRevoke', request, options),
     leaseKeepAlive: (request, options) => this.#submit('leaseKeepAlive', request, options),
@@ -495,6 +504,18 @@ export class KvNode implements Omit<Backend, 'close'> {
   #bind(id: bigint, options: CallOptions): Promise<unknown> | undefined {
     if (!this.endsTtlLeases()) return undefined;
     return this.#replica.submit({ type: 'bind', id }, limitsOf(options));
+  }
+
+  /**
+   * Binds the leases of the imported records. The import is complete and cannot be run again, so this never rejects,
+   * and goes on in the background if it takes long. If this server fails before it has answered, the client repeats the
+   * last step, and the server that gets it binds the rest.
+   */
+  async #bindAfterImport(): Promise<void> {
+    const bound = bindImportedRecords(this.machine.state, (id) => this.#bind(id, { timeoutMs: importBindMs.timeout }));
+    // A lease that is not bound still ends with its TTL.
+    const ended = bound.catch(() => {});
+    await waitWithin(this.clock, ended, { timeoutMs: importBindMs.wait }).catch(() => {});
   }
 
   #idOf(server: string): bigint {

@@ -1,4 +1,4 @@
-import { isTtlLease } from '../protocol/protocol.js';
+import { endsWithKey } from '../protocol/key-leases.js';
 import type { Lease } from '../store/lease.js';
 import { DeadlineQueue } from './deadline-queue.js';
 
@@ -7,17 +7,18 @@ export class LeaseIndex {
   readonly #deadlineOf: (lease: Lease) => number;
   /**
    * The leases of keys that were written with a `ttl`. Synod's clients do not renew these, with one exception (see
-   * `isTtlLease`), so they are kept apart from the leases that `forEachRenewable` has to visit.
+   * `isTtlLease`), so they are kept apart from the leases that `forEachRenewable` has to examine.
    */
   readonly #ofTtlKeys: DeadlineQueue;
-  readonly #renewable: DeadlineQueue;
+  /** All other leases. That of a run's record is among them, because it is added before it has the key that shows it. */
+  readonly #others: DeadlineQueue;
   readonly #countByTtl: Uint32Array;
 
   /** `longTtl` is the cap on `shortestTtl`, in seconds. Leases with that TTL or a longer one need not be counted. */
   constructor(deadlineOf: (lease: Lease) => number, longTtl: number) {
     this.#deadlineOf = deadlineOf;
     this.#ofTtlKeys = new DeadlineQueue(deadlineOf);
-    this.#renewable = new DeadlineQueue(deadlineOf);
+    this.#others = new DeadlineQueue(deadlineOf);
     this.#countByTtl = new Uint32Array(longTtl);
   }
 
@@ -44,24 +45,33 @@ export class LeaseIndex {
 
   /** The first `limit` leases whose deadline is at or before a time, in order. */
   firstDueBy(time: number, limit: number): Lease[] {
-    const due = [...this.#ofTtlKeys.firstDueBy(time, limit), ...this.#renewable.firstDueBy(time, limit)];
+    const due = [...this.#ofTtlKeys.firstDueBy(time, limit), ...this.#others.firstDueBy(time, limit)];
     due.sort((a, b) => this.#deadlineOf(a) - this.#deadlineOf(b) || a.renewal - b.renewal);
     return due.slice(0, limit);
   }
 
   /**
-   * Visits the leases that expire by `time`, except those of writes with a `ttl`. May also visit some whose deadline
+   * Visits the leases that expire by `time`, except those that end with their key. May also visit some whose deadline
    * has since moved beyond `time`.
    */
   forEachRenewable(time: number, visit: (lease: Lease) => void): void {
-    this.#renewable.forEachFiledBy(time, visit);
+    this.#others.forEachFiledBy(time, (lease) => {
+      if (isRenewable(lease)) visit(lease);
+    });
   }
 
   #queueFor({ id }: Lease): DeadlineQueue {
-    return isTtlLease(id) ? this.#ofTtlKeys : this.#renewable;
+    return endsWithKey(id) ? this.#ofTtlKeys : this.#others;
   }
 
   #count({ ttl }: Lease, change: number): void {
     if (ttl < this.#countByTtl.length) this.#countByTtl[ttl]! += change;
   }
+}
+
+function isRenewable({ id, isBound, keys }: Lease): boolean {
+  if (isBound) return false;
+  // A record's lease is not bound if that command has failed, or if release 0.11.0 has imported the record.
+  const [key] = keys;
+  return !endsWithKey(id, key);
 }

@@ -3,6 +3,8 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { KvClient } from '../client/kv-client.js';
+import { defineJob } from '../define-job.js';
+import { withJobs } from '../jobs/client-jobs.js';
 import { commandCodec } from '../store/commands.js';
 import { KvNode } from './kv-node.js';
 
@@ -69,6 +71,37 @@ test('the guard of the process that has blocked the store fails, and a key with 
   });
   await expect(blocking).rejects.toMatchObject({ code: 'lock_lost' });
   expect([isGuarded, await kv.get('cached')]).toEqual([false, undefined]);
+});
+
+test('a stall does not keep the record of a run beyond its `keep`', async () => {
+  const { clock, kv, stall } = await start();
+  await clock.advanceUntil(defineJob(withJobs(kv), 'mail', () => 'sent', { keep: 10 }).run('monday'));
+  stall(9_000);
+  expect(await kv.get('run-once/ended/mail/monday')).toBeDefined();
+  stall(1_100);
+  expect(await kv.get('run-once/ended/mail/monday')).toBeUndefined();
+});
+
+test('a stall does not keep the record of a run whose lease is not bound', async () => {
+  const { node, kv, stall } = await start();
+  const { ID } = await node.call('leaseGrant', { ID: 0n, TTL: 10n }, {});
+  // The server binds the leases of transactions, and not those of puts.
+  await kv.put('run-once/ended/mail/monday', '', { lease: ID });
+  stall(13_000);
+  expect(await kv.get('run-once/ended/mail/monday')).toBeUndefined();
+});
+
+test('a stall does not extend the lease of a deleted record, but still that of a key of another process', async () => {
+  const { clock, node, kv, stall } = await start();
+  const { ID: renewed } = await node.call('leaseGrant', { ID: 0n, TTL: 10n }, {});
+  await kv.put('run-once/job-lock/other/1', '', { lease: renewed });
+  await clock.advanceUntil(defineJob(withJobs(kv), 'mail', () => 'sent', { keep: 10 }).run('monday'));
+  const { lease: emptied } = (await kv.get('run-once/ended/mail/monday'))!;
+  await kv.delete('run-once/ended/mail/monday');
+  stall(13_000);
+  const leases = await kv.leases();
+  expect(leases).toContain(renewed);
+  expect(leases).not.toContain(emptied);
 });
 
 test('a key expires once, and neither that nor a stall makes the server walk over its leases', async () => {

@@ -113,7 +113,8 @@ export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
 
 /**
  * Whether a lease was created for the `ttl` option of one write. The client does not renew such a lease, except that
- * `runOnce` renews that of its record of attempts while the task runs.
+ * `runOnce` renews that of its record of attempts while the task runs. To learn whether a lease ends with its key, call
+ * `endsWithKey`, which knows a second kind.
  */
 export function isTtlLease(id: bigint): boolean {
   return BigInt.asUintN(32, id) === BigInt(ttlMark);

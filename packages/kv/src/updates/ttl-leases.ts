@@ -3,7 +3,8 @@ import type { CallOptions } from '@synod/replica';
 import type { PutOptions, Transaction } from '../protocol/api.js';
 import { every, type KvClock } from '../common/clock.js';
 import { hasCode, ignoring } from '../protocol/errors.js';
-import { isTtlLease, newLeaseId, type Backend, type KeyValue, type pb } from '../protocol/protocol.js';
+import { endsWithKey } from '../protocol/key-leases.js';
+import { newLeaseId, type Backend, type KeyValue, type pb } from '../protocol/protocol.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Cleanups } from '../protocol/cleanups.js';
 import { checkTtl, invalid, rangeOf, type Keys } from '../protocol/requests.js';
@@ -123,7 +124,7 @@ export class TtlLeases {
    * for the record of an ended run, whose write may be repeated.
    *
    * The write cannot check whose lease it gets. So the id has all its random bits, and lacks the mark of `isTtlLease`.
-   * The server recognizes the lease by the record's key instead (see node/record-leases.ts).
+   * The server recognizes the lease by the record's key instead (see `endsWithKey`).
    */
   async withPipelinedGrant<T>(
     options: PutOptions,
@@ -193,12 +194,12 @@ export class TtlLeases {
   }
 
   /**
-   * Schedules the revocation of the `ttl` leases of replaced or deleted keys, unless the server ends such leases by
-   * itself.
+   * Schedules the revocation of the leases that end with these replaced or deleted keys, unless the server ends such
+   * leases by itself.
    */
   sweep(kvs: readonly KeyValue[]): void {
     const { backend, clock, closing } = this.#context;
-    const ids = kvs.map(({ lease }) => lease).filter(isTtlLease);
+    const ids = kvs.filter(({ lease, key }) => endsWithKey(lease, key)).map(({ lease }) => lease);
     if (ids.length === 0 || backend.endsTtlLeases?.()) return;
     for (const id of ids) {
       this.#left.delete(id); // moves it to the end
