@@ -25,10 +25,10 @@ const reasonsToDrop = {
 
 export class JobWarnings {
   readonly #store: RecordStore;
-  readonly #job: Pick<Definition<unknown>, 'name' | 'attempts'>;
+  readonly #job: Pick<Definition<unknown>, 'name' | 'attempts' | 'overlap'>;
   readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused' | 'job-clock' | 'job-paused'>;
 
-  constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts'>) {
+  constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts' | 'overlap'>) {
     this.#store = store;
     this.#job = job;
     this.#throttle = new WarningThrottle(store.context.clock, repeatMs);
@@ -62,12 +62,15 @@ export class JobWarnings {
     context.warn('task-stuck', `${this.#subjectOf(id)} has run for an hour, and later runs wait for it. ${advice}`);
   }
 
-  backlog(oldestId: string, waiting: number): void {
+  /** `areTasksSlow` says that the tasks are known to be the cause. Skipping runs would not help against a dead worker. */
+  backlog(oldestId: string, waiting: number, areTasksSlow: boolean): void {
     if (!this.#throttle.tryPass('job-backlog')) return;
     const runs = waiting === 1 ? '1 run waits' : `${waiting} runs wait`;
     const problem = `the job ${this.#job.name} has a backlog: ${runs} for the run ${oldestId}`;
-    const advice = `${this.#listAdvice}. If late runs are of no use, give the job \`overlap: 'skip'\``;
-    this.#store.context.warn('job-backlog', `${problem}. ${advice}`);
+    const sentences = [problem, this.#listAdvice];
+    const maySkipHelp = areTasksSlow && this.#job.overlap !== 'skip';
+    if (maySkipHelp) sentences.push("If late runs are of no use, give the job `overlap: 'skip'`");
+    this.#store.context.warn('job-backlog', sentences.join('. '));
   }
 
   refused(error: unknown): void {

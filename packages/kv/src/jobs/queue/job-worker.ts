@@ -14,6 +14,7 @@ import { QueuedRun, type OwnAttempt } from './queued-run.js';
 import type { RecordStore } from '../record-store.js';
 import { RunCall } from './run-call.js';
 import { RunQueue, type ExtraClauses } from './run-queue.js';
+import { TaskShare } from './task-share.js';
 import type { TickOrder } from './tick-order.js';
 
 const timing = {
@@ -48,6 +49,7 @@ export class JobWorker<T> {
   readonly #open: OpenRuns;
   readonly #runs: RunQueue;
   readonly #lock: JobLock;
+  readonly #taskShare: TaskShare;
   /** The calls that wait, by the id of their run, oldest first. */
   readonly #calls = new Map<string, Set<RunCall<T>>>();
   /** The run of the latest attempt. It may have ended. */
@@ -56,6 +58,8 @@ export class JobWorker<T> {
   #queuedId: string | undefined;
   #hasEndedAttempt = false;
   #isPaused = false;
+  /** Whether a run waited behind another when the open runs last changed. */
+  #hasWaitingRun = false;
   /** The end of the last pause. The time that a run has waited before it is no sign of a backlog. */
   #resumedAt = -Infinity;
   /** Ends the worker's wait, because there may be something new to do. */
@@ -77,6 +81,7 @@ export class JobWorker<T> {
     });
     this.#runs = new RunQueue(store, job, (limits) => this.#isOldestAttended(limits));
     this.#lock = new JobLock(store, job);
+    this.#taskShare = new TaskShare(store.context.clock);
     void this.#open.follow();
     void this.#work();
   }
@@ -174,13 +179,16 @@ export class JobWorker<T> {
       this.#isPaused = true;
       this.warnings.paused(id);
     }).finally(() => {
-      if (this.#isPaused) this.#resumedAt = this.#store.context.clock.now();
+      if (!this.#isPaused) return;
       this.#isPaused = false;
+      this.#resumedAt = this.#store.context.clock.now();
+      this.#taskShare.restart();
     });
   }
 
   #newRun(open: OpenRun): QueuedRun<T> {
     const listener = {
+      taskBegan: (): void => this.#taskShare.setTaskRunning(true),
       attempted: (id: string, own: OwnAttempt<T>): void => this.#attempted(id, own),
       ended: (id: string, record: RunRecord): void => this.#calls.get(id)?.forEach((call) => call.end(record)),
     };
@@ -199,6 +207,7 @@ export class JobWorker<T> {
   /** Only the first caller gets the task's value, so that at most one has `ran: true`. */
   #attempted(id: string, own: OwnAttempt<T>): void {
     this.#hasEndedAttempt = true;
+    this.#taskShare.setTaskRunning(false);
     const [first] = this.#calls.get(id) ?? [];
     if (first) first.own = own;
   }
@@ -219,12 +228,14 @@ export class JobWorker<T> {
     const { clock, draining } = this.#store.context;
     const { oldest, next, size } = this.#open;
     this.#cancelBacklogWarning();
+    if (!this.#hasWaitingRun) this.#taskShare.restart();
+    this.#hasWaitingRun = next !== undefined;
     if (!next) return;
     const warn = (): void => {
       // A closing worker has stopped watching the runs, so its view of the backlog may be stale.
       if (draining.aborted) return;
       if (this.#isPaused) this.warnings.paused(oldest!.id);
-      else this.warnings.backlog(oldest!.id, size - 1);
+      else this.warnings.backlog(oldest!.id, size - 1, this.#taskShare.isMostOfTime());
     };
     const waitsSince = Math.max(next.seenAt, this.#resumedAt);
     const leftMs = Math.max(0, waitsSince + timing.backlogMs - clock.now());

@@ -35,8 +35,12 @@ export interface OwnAttempt<T> {
   readonly result: Result<T>;
 }
 
-/** Passes the end of each attempt, and the end of the run, to the callers of `Job.run` in this process. */
+/**
+ * Tells the worker when a task begins. Passes the end of each attempt, and the end of the run, to the callers of
+ * `Job.run` in this process.
+ */
 export interface RunListener<T> {
+  taskBegan(): void;
   attempted(id: string, own: OwnAttempt<T>): void;
   ended(id: string, record: RunRecord): void;
 }
@@ -340,6 +344,7 @@ export class QueuedRun<T> implements Run<T> {
   callTask({ held, record }: Hold, observed: Holding): T | PromiseLike<T> {
     const { task } = this.#job;
     const details = { id: this.open.id, attempt: attemptOf(record.record, held.token)!.number };
+    this.#listener.taskBegan();
     return task(Object.assign(observed, details));
   }
 
