@@ -115,10 +115,13 @@ function spanOf({ first, last }: Record<'first' | 'last', number>): string {
 }
 
 async function retire(kv: Kv, job: string): Promise<Report> {
-  await retireJob(kv, job);
+  const { droppedRuns, hadSchedule } = await retireJob(kv, job);
+  const removed = hadSchedule ? 'its schedule, its pause' : 'its pause';
+  const effect = hadSchedule ? 'go on queuing its ticks' : 'can queue new runs';
   const lines = [
-    `${shownName(job)} is retired: its schedule, its pause and the records of its runs are removed`,
-    'workers that still have the job go on queuing its ticks, so remove it from your program too',
+    `${shownName(job)} is retired: ${removed} and the records of its runs are removed`,
+    `dropped ${counted(droppedRuns, 'waiting run')}`,
+    `workers that still have the job ${effect}, so remove it from your program too`,
   ];
-  return { found: { job, retired: true }, lines };
+  return { found: { job, retired: true, droppedRuns }, lines };
 }

@@ -201,8 +201,20 @@ describe('on call', () => {
     finish!();
     await run;
     await jobs('run', 'a');
-    expect(await json('retire', 'a')).toEqual({ job: 'a', retired: true });
+    expect(await json('retire', 'a')).toEqual({ job: 'a', retired: true, droppedRuns: 1 });
     expect(await json()).toEqual({ runs: [expect.objectContaining({ job: 'a/b' })] });
+  });
+
+  test('`retire` counts the waiting runs that it drops, and speaks of ticks only for a schedule', async () => {
+    await schedule();
+    for (const id of 'abc') await jobs('run', 'invoices', id);
+    const { stdout: scheduled } = await jobs('retire', 'invoices');
+    expect(scheduled).toContain('dropped 3 waiting runs\n');
+    expect(scheduled).toContain('go on queuing its ticks');
+    await defineJob(kv, 'mail', () => {}).run('done');
+    const { stdout: unscheduled } = await jobs('retire', 'mail');
+    expect(unscheduled).toContain('dropped 0 waiting runs\n');
+    expect(unscheduled).not.toMatch(/tick|schedule/);
   });
 
   test('a backlog fails only --max-waiting, and the list says that it is shortened', async () => {

@@ -193,8 +193,14 @@ function ticksOfPause(stored: StoredSchedule, { since }: Pause, until: number): 
   return { skipped, changedAt: start > since ? start : undefined };
 }
 
+export interface Retired {
+  /** How many runs were waiting, and will now never start. */
+  readonly droppedRuns: number;
+  readonly hadSchedule: boolean;
+}
+
 /** Removes all keys of a job but its lock, which ends by itself. Throws `SynodError` `unknown_key` or `refused`. */
-export async function retireJob(kv: Kv, job: string): Promise<void> {
+export async function retireJob(kv: Kv, job: string): Promise<Retired> {
   await checkIsJob(kv, job);
   const keys = keysOfJob(job);
   for (;;) {
@@ -207,17 +213,19 @@ export async function retireJob(kv: Kv, job: string): Promise<void> {
     const isIdle = turn
       ? { key: keys.open + turn.run.id, modRevision: turn.revision }
       : { key: keys.open, prefix: true, createRevision: 0 };
-    const { succeeded } = await kv.transaction({
+    const { succeeded, results } = await kv.transaction({
       if: [isIdle],
       then: [
         { delete: keys.open, prefix: true },
+        { delete: keys.schedule },
         { delete: keys.ended, prefix: true },
         { delete: keys.last },
-        { delete: keys.schedule },
         { delete: keys.paused },
       ],
     });
-    if (succeeded) return;
+    if (!succeeded) continue;
+    const [openRuns, schedules] = results;
+    return { droppedRuns: openRuns!.length, hadSchedule: schedules!.length > 0 };
   }
 }
 
