@@ -591,6 +591,7 @@ export const differences = {
     },
     ownVersion,
   ],
+  '59ee8f70': [ownVersion],
 };
 
 /**

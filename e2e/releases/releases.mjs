@@ -12,6 +12,7 @@ export const releases = [
   'c9be9e24',
   'ebca1b4b',
   '633e6b2b',
+  '59ee8f70',
 ];
 
 /** Those whose programs and servers are run. A night takes only the newest. */

@@ -146,4 +146,5 @@ export const reviewedTypeChanges = {
   c9be9e24: [],
   ebca1b4b: [],
   '633e6b2b': [],
+  '59ee8f70': [],
 };
