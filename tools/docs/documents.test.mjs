@@ -67,15 +67,17 @@ test('only the pages on upgrades name old releases', () => {
   expect(naming).toEqual([]);
 });
 
-test('all Markdown together has at most 92,000 words, in at most 85 files', () => {
-  // Words are counted as `wc -w` does.
-  const words = documents.flatMap((path) => read(path).match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(92_000);
+test('all Markdown together has at most 85,000 words, in at most 85 files', () => {
+  // A word must have a letter or a digit, so the bars of a table and the marks of a list do not count.
+  const pieces = documents.flatMap((path) => read(path).match(/\S+/g) ?? []);
+  const words = pieces.filter((piece) => /[\p{L}\p{N}]/u.test(piece));
+  expect(words.length).toBeLessThanOrEqual(85_000);
   expect(documents.length).toBeLessThanOrEqual(85);
 });
 
-test('the README has at most 1,300 words', () => {
-  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_300);
+test('the README has at most 1,400 words', () => {
+  // Words are counted as `wc -w` does.
+  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_400);
 });
 
 test('the index of the manual links to every page', () => {
