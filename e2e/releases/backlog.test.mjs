@@ -1,4 +1,5 @@
-// With a backlog, today's workers pass the lock of a job on differently from those of 0.10.0. In a deploy, both work on one job.
+// In a deploy, workers of an earlier release and of today work on one job. From 0.11.0 on, a worker with a backlog asks
+// for the next run's lock together with the end of a run. A worker of 0.10.0 does that in separate steps.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,38 +45,45 @@ function readJournal() {
 
 const startsIn = (journal) => journal.filter(({ event }) => event === 'start');
 
-test('workers of 0.10.0 and of today share a backlog under kills, with no overlap, repeat or falling token', async () => {
-  const checkouts = [buildRelease('633e6b2b'), repository];
-  const living = [start(checkouts[0]), start(checkouts[1]), start(checkouts[1])];
-  for (let count = 0; count < kills; count++) {
-    const wanted = startsIn(readJournal()).length + runsBetweenKills;
-    await until(() => startsIn(readJournal()).length >= wanted, 'the workers go on', { timeoutMs: 120_000 });
-    // Kill the worker of the latest run and the oldest worker in turns. The oldest one usually owns the store.
-    const { pid } = startsIn(readJournal()).at(-1);
-    const victim = count % 2 === 0 ? living.find(({ child }) => child.pid === pid) : living[0];
-    await kill(victim);
-    living.splice(living.indexOf(victim), 1);
-    living.push(start(victim.checkout));
-  }
-  await Promise.all(living.map(kill));
-  expect(workers.map(({ child }) => child.signalCode)).toEqual(workers.map(() => 'SIGKILL'));
+test.each([
+  ['0.10.0', '633e6b2b'],
+  ['0.11.0', '59ee8f70'],
+])(
+  'workers of %s and of today share a backlog under kills, with no overlap, repeat or falling token',
+  async (_version, commit) => {
+    const checkouts = [buildRelease(commit), repository];
+    const living = [start(checkouts[0]), start(checkouts[1]), start(checkouts[1])];
+    for (let count = 0; count < kills; count++) {
+      const wanted = startsIn(readJournal()).length + runsBetweenKills;
+      await until(() => startsIn(readJournal()).length >= wanted, 'the workers go on', { timeoutMs: 120_000 });
+      // Kill the worker of the latest run and the oldest worker in turns. The oldest one usually owns the store.
+      const { pid } = startsIn(readJournal()).at(-1);
+      const victim = count % 2 === 0 ? living.find(({ child }) => child.pid === pid) : living[0];
+      await kill(victim);
+      living.splice(living.indexOf(victim), 1);
+      living.push(start(victim.checkout));
+    }
+    await Promise.all(living.map(kill));
+    expect(workers.map(({ child }) => child.signalCode)).toEqual(workers.map(() => 'SIGKILL'));
 
-  const journal = readJournal();
-  const starts = startsIn(journal);
-  const done = new Set();
-  let latest;
-  for (const entry of journal) {
-    if (entry.event === 'done') done.add(entry.id);
-    // No other task has started since this one did.
-    if (entry.event === 'end') expect(entry.token).toBe(latest.token);
-    if (entry.event !== 'start') continue;
-    expect(done).not.toContain(entry.id);
-    expect(entry.token).toBeGreaterThan(latest?.token ?? 0);
-    // A run starts again only if its process was killed in the task, or before it had recorded the end.
-    const earlier = starts.findLast(({ id, token }) => id === entry.id && token < entry.token);
-    if (earlier) expect(starts.findLast(({ pid }) => pid === earlier.pid)).toBe(earlier);
-    latest = entry;
-  }
-  const checkoutOf = ({ pid }) => workers.find(({ child }) => child.pid === pid).checkout;
-  expect(new Set(starts.map(checkoutOf))).toEqual(new Set(checkouts));
-}, 900_000);
+    const journal = readJournal();
+    const starts = startsIn(journal);
+    const done = new Set();
+    let latest;
+    for (const entry of journal) {
+      if (entry.event === 'done') done.add(entry.id);
+      // No other task has started since this one did.
+      if (entry.event === 'end') expect(entry.token).toBe(latest.token);
+      if (entry.event !== 'start') continue;
+      expect(done).not.toContain(entry.id);
+      expect(entry.token).toBeGreaterThan(latest?.token ?? 0);
+      // A run starts again only if its process was killed in the task, or before it had recorded the end.
+      const earlier = starts.findLast(({ id, token }) => id === entry.id && token < entry.token);
+      if (earlier) expect(starts.findLast(({ pid }) => pid === earlier.pid)).toBe(earlier);
+      latest = entry;
+    }
+    const checkoutOf = ({ pid }) => workers.find(({ child }) => child.pid === pid).checkout;
+    expect(new Set(starts.map(checkoutOf))).toEqual(new Set(checkouts));
+  },
+  900_000,
+);

@@ -30,6 +30,7 @@ describeOnLinux('with 0.5.0', () => {
 describeOnLinux.each([
   ['0.9.0', 'ebca1b4b'],
   ['0.10.0', '633e6b2b'],
+  ['0.11.0', '59ee8f70'],
 ])('with %s', (_version, commit) => {
   const old = released(commit);
   describe.each([
