@@ -25,6 +25,14 @@ export interface LockedCommand {
 /** Prints why a command cannot be run, given the system's error code. Returns the exit code that a shell has for that. */
 export function reportStartFailure(command: readonly string[], code: string | undefined): number {
   const program = escapeLine(command[0]!);
-  writeErr(`synod: cannot run ${program}: ${code === 'ENOENT' ? 'command not found' : code}\n`);
+  const problem = code === 'ENOENT' ? 'command not found' : code;
+  writeErr(`synod: cannot run ${program}: ${problem}${shellAdvice(program)}\n`);
   return code === 'ENOENT' ? 127 : 126;
+}
+
+/** Windows starts only programs by itself. */
+function shellAdvice(program: string): string {
+  const isBatchFile = process.platform === 'win32' && /\.(cmd|bat)$/i.test(program);
+  if (!isBatchFile) return '';
+  return `. A batch file needs a shell: write \`-- cmd /c ${program}\``;
 }
