@@ -10,6 +10,30 @@ const formats = 'src/files/formats.slow.test.ts';
 
 export const mutants = [
   {
+    name: 'acknowledging without a look at CURRENT',
+    rule: 'only the latest owner acknowledges writes',
+    file: 'src/journal/synced-file.ts',
+    find: 'fdatasyncSync(descriptor);\n    this.#requireOwnManifest();',
+    replace: 'fdatasyncSync(descriptor);',
+    killedBy: { file: 'src/other-owner.test.ts', test: 'opened elsewhere just after an earlier one' },
+  },
+  {
+    name: 'a checkpoint of a former owner',
+    rule: 'a former owner leaves the files of the next one alone',
+    file: 'src/table.ts',
+    find: 'await this.#requireOnlyOwner();\n      await write();',
+    replace: 'await write();',
+    killedBy: { file: 'src/other-owner.test.ts', test: 'a former owner makes no checkpoint' },
+  },
+  {
+    name: 'cutting a manifest in front of a valid record',
+    rule: 'a repair hides no damage to a record that was synced',
+    file: 'src/torn-manifest.ts',
+    find: 'if (followsAt !== undefined)',
+    replace: 'if (followsAt === 0)',
+    killedBy: { file: 'src/torn-manifest.test.ts', test: 'even behind a destroyed header' },
+  },
+  {
     name: 'answering before the write has ended',
     rule: 'acknowledged is durable',
     file: 'src/journal/journal.ts',

@@ -17,6 +17,7 @@ const wholeChunks = {
     'machine',
     'index',
     'client/remote/remote-backend',
+    'client/remote/channel',
     'shared/open-shared',
     'server/etcd-services',
     'server/start-node',

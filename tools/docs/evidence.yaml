@@ -373,6 +373,8 @@
       name: 'after kill -9 all that was acknowledged is there'
     - file: packages/storage/src/damage.slow.test.ts
       name: 'a torn end costs the entry it tears'
+    - file: packages/storage/src/torn-manifest.test.ts
+      name: 'a store opens with every write if the last record of its manifest is torn'
 - guarantee: 'Failed writes.'
   tests:
     - file: packages/storage/src/commit-queue.test.ts
@@ -395,6 +397,10 @@
       name: 'a store that was made with other servers is refused'
     - file: apps/paxos-server/e2e/store-configuration.test.ts
       name: 'a store that another process has open is refused'
+    - file: packages/storage/src/other-owner.test.ts
+      name: 'a busy owner stops when another opens the store'
+    - file: packages/kv/test/two-hosts.slow.test.ts
+      name: 'of two shared hosts that both stay up'
 - guarantee: 'Old copies.'
   tests:
     - file: packages/register/src/lying-disk.slow.test.ts

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { pollInBackground } from '@synod/kernel/internal/system-clock';
 import type { LevelStorage } from '@synod/storage';
 import type { GrpcHost } from '@synod/rpc/server';
 import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
@@ -41,6 +42,8 @@ const judgedWithinMs = 1_000;
 const outvotedWaitMs = 3_000;
 /** How often a server checks whether it has become ready. */
 const readyStepMs = 250;
+/** How often a server checks that no other process has opened its store. Each write checks that too. */
+const ownerCheckMs = 1_000;
 
 /**
  * Starts one server of an application. Rejects with `SynodError` `config`, having written nothing, if an option is
@@ -136,6 +139,7 @@ async function open<P extends ServedProtocol>(
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
   server.awaitAtStop(log.closed);
+  failWhenOpenedElsewhere(server, storage);
   if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, checkPlaceFor(diskIo));
   // A peer may know that this disk has lost writes, so wait until each has been tried, for at most `judgedWithinMs`,
   // before this server votes or serves.
@@ -196,6 +200,19 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string, c
   } catch (error) {
     fail(`cannot be watched: ${(error as Error).message}`);
   }
+}
+
+/** Without this, a server that has nothing to write would go on answering reads from a store that is no longer its own. */
+function failWhenOpenedElsewhere(server: RunningServer, storage: LevelStorage): void {
+  // A disk that hangs must not collect checks, which would fill Node's thread pool.
+  let checking: Promise<void> | undefined;
+  const stopChecks = pollInBackground(ownerCheckMs, () => {
+    checking ??= storage
+      .requireOnlyOwner()
+      .catch((error: Error) => server.fail(error))
+      .finally(() => (checking = undefined));
+  });
+  void server.ended.then(stopChecks);
 }
 
 /** Whether no other server is known or expected that could fill an empty store. */

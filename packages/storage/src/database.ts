@@ -1,12 +1,16 @@
 import { mkdir } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { loadLevel } from './addons.js';
-import { locked, openError } from './errors.js';
+import { locked, openError, rootOf } from './errors.js';
 import { checkFiles, removeUnfinished } from './files/check-files.js';
 import { Damage, damagedStore } from './files/damage.js';
+import { manifestNameOf } from './files/store-files.js';
+import { whenFree } from './portable-files.js';
 import { lockStore, type Unlock } from './lock.js';
 import { keysToMend, mend } from './mending.js';
 import { Table, type Database } from './table.js';
+import { findTornManifest, openWithTornManifest } from './torn-manifest.js';
 
 export type { Database };
 
@@ -20,7 +24,8 @@ const FEW_OPEN_FILES = 74;
 
 /**
  * Checks, locks and opens the LevelDB database in a directory. With `create`, a missing directory and database are
- * created. Keys that an earlier release left with a stale value are repaired (mending.ts).
+ * created. Keys that an earlier release left with a stale value are repaired (mending.ts), and so is a manifest that a power
+ * cut has torn (torn-manifest.ts).
  *
  * Throws `SynodError`: `config` if the store is absent or locked, the path is not an accessible directory, or the
  * LevelDB addon is missing; `corrupt` if the store is damaged; `storage_failed` otherwise.
@@ -34,20 +39,34 @@ export async function openDatabase(directory: string, create: boolean, sequentia
     // Another process may have made the store before this one got the lock.
     const isNew = !exists && !(await checkFiles(directory));
     if (isNew) await removeUnfinished(directory);
+    const torn = isNew ? undefined : await findTornManifest(directory);
     const misplaced = isNew ? [] : await keysToMend(directory);
     const database: Database = new ClassicLevel(directory, {
       ...DATABASE_ENCODING,
       createIfMissing: create,
       ...(sequential && { maxOpenFiles: FEW_OPEN_FILES }),
     });
-    await database.open();
-    await closingOnError(database, () => mend(new Table(database), misplaced));
-    return unlockingOnClose(database, unlock);
+    const openLevel = (): Promise<void> => whenFree(() => database.open(), mayBeHeldCurrent);
+    if (torn) await openWithTornManifest(directory, torn, openLevel);
+    else await openLevel();
+    return await closingOnError(database, async () => {
+      database.manifest = { path: resolve(directory, 'CURRENT'), name: await manifestNameOf(directory) };
+      await mend(new Table(database), misplaced);
+      return unlockingOnClose(database, unlock);
+    });
   } catch (error) {
     await unlock();
     if (error instanceof Damage) throw damagedStore(directory, error);
     throw error instanceof SynodError ? error : openError(directory, error);
   }
+}
+
+/**
+ * Whether LevelDB's open may have failed because another program holds `CURRENT`, or the file that is renamed to it.
+ * LevelDB gives the system's error only as text in the user's language, so every IO error counts.
+ */
+function mayBeHeldCurrent(error: unknown): boolean {
+  return rootOf(error).code === 'LEVEL_IO_ERROR';
 }
 
 /** Makes `close` wait for the release of the lock too, so that the store can be opened again at once. */

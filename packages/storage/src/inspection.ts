@@ -1,8 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { SynodError, type KeyRange, type Storage } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
+import { storeErrors } from './error-fields.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
 import { readMended, type Mended } from './mending.js';
@@ -57,7 +58,7 @@ export class Inspection {
       });
     } catch (error) {
       await rm(copy, { recursive: true, force: true });
-      throw error;
+      throw aboutOriginal(error, copy, directory);
     }
   }
 
@@ -103,4 +104,14 @@ export class Inspection {
     await this.#storage.close();
     await rm(this.#copy, { recursive: true, force: true });
   }
+}
+
+/** Makes an error name the user's directory instead of its copy, which is gone by the time that anybody reads it. */
+function aboutOriginal(error: unknown, copy: string, directory: string): unknown {
+  if (!(error instanceof SynodError) || !error.message.includes(copy)) return error;
+  const { code, cause } = error;
+  const message = error.message.replaceAll(copy, () => directory);
+  if (code === 'corrupt') return storeErrors.with(new SynodError(code, message, { cause }), { store: directory });
+  // Any other failure, such as a full disk, concerns the place of the copy.
+  return new SynodError(code, `${message} (in a temporary copy below ${dirname(copy)})`, { cause });
 }

@@ -9,7 +9,7 @@ import type { WriteWaits } from './disk-time.js';
 import { openError } from './errors.js';
 import { peek } from './files/peek.js';
 import { requireNames, sealIdentity, unsealIdentity, type StoreIdentity } from './identity.js';
-import type { Journal, OpenFile } from './journal/journal.js';
+import { openFile as openUsualFile, type Journal, type OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { IDENTITY_KEY, tableKey } from './layout.js';
 import { nothingMended, reportMended, type Mended } from './mending.js';
@@ -17,6 +17,7 @@ import { PagedEntries } from './pages.js';
 import { Reclaimer } from './reclaimer.js';
 import { readIdentity, recover, type RecoveredStore } from './recovery.js';
 import { unseal } from './seal.js';
+import { warnOfSharedMount } from './shared-mount.js';
 import { Table } from './table.js';
 
 /**
@@ -142,6 +143,7 @@ export class LevelStorage implements Storage {
     const database = await openDatabase(directory, create, options.sequential);
     const storage = await LevelStorage.on(database, identity, options, diskIo === 'auto' ? undefined : offLoop);
     if (diskIo === 'async') await storage.#copyTable();
+    await warnOfSharedMount(directory);
     return storage;
   }
 
@@ -175,11 +177,12 @@ export class LevelStorage implements Storage {
     database: Database,
     identity: StoreIdentity,
     options: Tuning & Pick<LevelStorageOptions, 'olderFormats'> = {},
-    openFile?: OpenFile,
+    openFile: OpenFile = openUsualFile,
   ): Promise<LevelStorage> {
+    const openOwnFile: OpenFile = (path, file) => openFile(path, { ...file, manifest: database.manifest });
     return closingOnError(database, async () => {
       const table = new Table(database);
-      const store = await recover(table, identity, openFile, options.olderFormats);
+      const store = await recover(table, identity, openOwnFile, options.olderFormats);
       const mended = await reportMended(table).catch((error: unknown) => {
         store.journal.close();
         throw error instanceof SynodError ? error : openError(table.directory, error);
@@ -200,7 +203,7 @@ export class LevelStorage implements Storage {
     this.mended = mended;
     const incarnation = randomBytes(8).readBigUInt64BE();
     this.opening = { disk: identity.disk, incarnation, recovered: journal.last.number };
-    this.#table = new Table(database);
+    this.#table = new Table(database, () => journal.requireOnlyOwner());
     this.#journal = journal;
     this.#commits = new CommitQueue(journal, database.location);
     if (limits.sequential) this.#reclaimer = new Reclaimer(this.#table, (error) => this.#commits.fail(error));
@@ -221,6 +224,18 @@ export class LevelStorage implements Storage {
   /** @internal How long the store's writes have waited for the disk, or for Node's thread pool. */
   get waits(): Pick<WriteWaits, 'totalMs' | 'poolMs'> {
     return this.#journal.waits;
+  }
+
+  /**
+   * Rejects, and fails all later writes, if another process has opened the store. A write finds that out by itself, so
+   * this is for an owner that may be idle.
+   *
+   * @internal
+   */
+  async requireOnlyOwner(): Promise<void> {
+    await this.#journal.requireOnlyOwner().catch((error: unknown) => {
+      throw this.#commits.fail(error);
+    });
   }
 
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {

@@ -4,7 +4,8 @@
 // writer also holds an exclusive lock on the file, and a reader believes the text only if it cannot get a shared lock.
 // Shared locks do not exclude each other, so one reader never takes another for the writer. Each writer makes a new
 // file, so its lock never vouches for an older text.
-import { closeSync, constants, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
+import { removeSync } from './portable-files.js';
 import { loadFileLocks, type FileLocks } from './addons.js';
 
 /** libuv's `UV_FS_O_TEMPORARY`, which Node passes on but does not name. */
@@ -31,7 +32,7 @@ export class LiveFile {
 
   /** Replaces the file, and returns the function that withdraws its text. Throws the errors of `node:fs`. */
   publish(text: string): () => void {
-    rmSync(this.#path, { force: true });
+    removeSync(this.#path);
     const { O_CREAT, O_EXCL, O_RDWR } = constants;
     const descriptor = openSync(this.#path, O_CREAT | O_EXCL | O_RDWR | deleteOnClose, 0o600);
     try {

@@ -3,11 +3,12 @@
  * newest (see table.ts). Whenever such a release may have had the store open, the next open looks for those keys and
  * writes their newest versions again.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ByteReader, ByteWriter } from '@synod/kernel';
 import { findMisplacedKeys, type MisplacedKey } from './files/misplaced-keys.js';
 import { manifestNameOf } from './files/store-files.js';
+import { renameWhenFree } from './portable-files.js';
 import { fromTableKey, MENDED_KEY, tableKey } from './layout.js';
 import { seal, unseal } from './seal.js';
 import type { Operation, Table } from './table.js';
@@ -94,5 +95,5 @@ function nameOf(key: string): string {
 async function markChecked(directory: string): Promise<void> {
   const path = join(directory, CHECKED_FILE);
   await writeFile(`${path}.new`, await manifestNameOf(directory));
-  await rename(`${path}.new`, path);
+  await renameWhenFree(`${path}.new`, path);
 }

@@ -1,4 +1,3 @@
-import type { BigIntStats } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { realTime } from '@synod/kernel/internal/real-time';
@@ -6,6 +5,7 @@ import { pollInBackground } from '@synod/kernel/internal/system-clock';
 import { journalNames } from './journal/journal.js';
 import type { DiskIo } from './level-storage.js';
 import { LOCK_FILE } from './lock.js';
+import { isSameFile, type FileIdentity } from './portable-files.js';
 import { diskThreads } from './threads/disk-threads.js';
 import { findInPool, findNow, type Found } from './threads/file-calls.js';
 
@@ -47,7 +47,7 @@ export interface StoreWatchOptions {
 }
 
 /** A path, and the file that it must lead to. */
-interface Place extends Pick<BigIntStats, 'dev' | 'ino'> {
+interface Place extends FileIdentity {
   readonly path: string;
   readonly isAlias: boolean;
 }
@@ -164,10 +164,10 @@ export class StoreWatch {
    */
   #updateDisplacement(found: readonly Found[], beganAt: number): void {
     let displacement: Displacement | undefined;
-    for (const [i, { dev, ino, isAlias }] of this.#places.entries()) {
+    for (const [i, place] of this.#places.entries()) {
       const file = found[i];
-      if (file && (file.dev !== dev || file.ino !== ino)) displacement = 'replaced';
-      if (!file && !isAlias) displacement ??= 'removed';
+      if (file && !isSameFile(file, place)) displacement = 'replaced';
+      if (!file && !place.isAlias) displacement ??= 'removed';
     }
     this.#checkedAt = beganAt;
     if (this.#isClosed || displacement === this.#displacement) return;
@@ -175,7 +175,7 @@ export class StoreWatch {
     this.#onChange(displacement);
   }
 
-  #expect(name: string, { dev, ino }: BigIntStats): void {
+  #expect(name: string, { dev, ino }: FileIdentity): void {
     this.#places.push({ path: join(this.#directory, name), dev, ino, isAlias: false });
     if (this.#alias !== undefined) this.#places.push({ path: join(this.#alias, name), dev, ino, isAlias: true });
   }

@@ -2,11 +2,12 @@ import type { KeyRange } from '@synod/kernel';
 import type { ClassicLevel } from 'classic-level';
 import { readError } from './errors.js';
 import { tableKey } from './layout.js';
+import type { OwnManifest } from './other-owner.js';
 import { syncDirectory } from './sync-path.js';
 import { TableScan } from './table-scan.js';
 
-/** LevelDB with keys as text and values as bytes. */
-export type Database = ClassicLevel<string, Uint8Array>;
+/** LevelDB with keys as text and values as bytes. `openDatabase` adds the manifest that its open has written. */
+export type Database = ClassicLevel<string, Uint8Array> & { manifest?: OwnManifest };
 
 /** A page of a scan ends after this many bytes. The default of 16 KiB would limit it to a few hundred small entries. */
 const PAGE_BYTES = 128 << 10;
@@ -24,13 +25,19 @@ const PAGE_BYTES = 128 << 10;
  */
 export class Table {
   readonly #database: Database;
+  readonly #requireOnlyOwner: () => Promise<void>;
   /** The scans that their readers have not finished. */
   readonly #scans = new Set<TableScan>();
   /** Resolves when the writes, compactions and `firstKey` calls queued so far have ended, with or without success. */
   #changed: Promise<void> = Promise.resolve();
 
-  constructor(database: Database) {
+  /**
+   * `requireOnlyOwner` rejects if another process has opened the store. LevelDB must then get no write or compaction,
+   * because it would overwrite or delete the files of that process.
+   */
+  constructor(database: Database, requireOnlyOwner = async (): Promise<void> => {}) {
     this.#database = database;
+    this.#requireOnlyOwner = requireOnlyOwner;
   }
 
   get directory(): string {
@@ -89,7 +96,10 @@ export class Table {
    * LevelDB 1.20 would crash the process instead of reporting the failure.
    */
   compact(start: string, end: string): Promise<void> {
-    return this.#inTurn(() => this.#database.compactRange(start, end));
+    return this.#inTurn(async () => {
+      await this.#requireOnlyOwner();
+      await this.#database.compactRange(start, end);
+    });
   }
 
   /**
@@ -108,11 +118,13 @@ export class Table {
     const earlierScans = [...this.#scans];
     return this.#inTurn(async () => {
       await Promise.all(earlierScans.map((scan) => scan.releaseSnapshot()));
+      await this.#requireOnlyOwner();
       await write();
       // The write must be fully durable before the journal is overwritten, and LevelDB's own sync leaves two gaps. It
       // does not sync the directory entry of a new log, and on macOS it leaves the data in the drive's cache. Node's
       // sync of the directory closes both.
       await syncDirectory(this.directory);
+      await this.#requireOnlyOwner();
     });
   }
 

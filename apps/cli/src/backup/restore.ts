@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { ByteWriter, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
+import { whenFree } from '@synod/storage/internal/portable-files';
 import type { Image, NewCluster, NewStore } from '@synod/server/internal/backup';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
 import { readBackup, writeBackup, writeDisks } from './backup-file.js';
@@ -138,8 +139,10 @@ async function createStore(
   } finally {
     await storage.close();
   }
-  renameSync(unfinished, storeIn(directory));
-  undo(() => remove(storeIn(directory)));
+  await whenFree(() => {
+    renameSync(unfinished, storeIn(directory));
+    undo(() => remove(storeIn(directory)));
+  });
   await syncPath(directory);
 }
 

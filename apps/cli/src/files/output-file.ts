@@ -9,12 +9,13 @@ import {
   writeFileSync,
   type Stats,
 } from 'node:fs';
-import { open, rename, stat, writeFile } from 'node:fs/promises';
+import { open, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, sep } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { SynodError } from '@synod/kernel';
 import { emptied, openWritable } from '@synod/server/writable';
 import { syncPath } from '@synod/storage';
+import { renameWhenFree } from '@synod/storage/internal/portable-files';
 import { remove, undoOnFailure, withTemporaryDirectory } from './undo.js';
 
 /** Writes a regular file, which it may also read back. */
@@ -51,7 +52,7 @@ export async function replaceFile<T>(path: string, write: Write<T>): Promise<T> 
     } finally {
       await file.close();
     }
-    await rename(partial, target);
+    await renameWhenFree(partial, target);
     await syncPath(dirname(target));
     return result;
   });

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 
-const rmSync = jest.fn(fs.rmSync);
-jest.unstable_mockModule('node:fs', () => ({ ...fs, rmSync }));
+const rmdirSync = jest.fn(fs.rmdirSync);
+jest.unstable_mockModule('node:fs', () => ({ ...fs, rmdirSync }));
 const { remove } = await import('./undo.js');
 
 let directory: string;
@@ -12,17 +12,23 @@ beforeEach(() => {
   directory = fs.mkdtempSync(join(tmpdir(), 'synod-undo-'));
 });
 afterEach(() => {
-  rmSync.mockImplementation(fs.rmSync);
+  rmdirSync.mockImplementation(fs.rmdirSync);
   fs.rmSync(directory, { recursive: true, force: true });
 });
 
-test('a directory is removed although the first attempt stops early without an error', () => {
-  rmSync.mockImplementationOnce(() => {});
+/** Adds a file to a directory that has been emptied, as another thread may. */
+function refill(path: fs.PathLike): void {
+  fs.writeFileSync(join(String(path), 'late'), '');
+  fs.rmdirSync(path);
+}
+
+test('a directory is removed although a file is added during the first attempt', () => {
+  rmdirSync.mockImplementationOnce(refill);
   remove(directory);
   expect(fs.existsSync(directory)).toBe(false);
 });
 
 test('a directory that stays is reported', () => {
-  rmSync.mockImplementation(() => {});
-  expect(() => remove(directory)).toThrow(`${directory} could not be removed`);
+  rmdirSync.mockImplementation(refill);
+  expect(() => remove(directory)).toThrow(directory);
 });

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmdirSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { raiseSignal } from '../own-signal.js';
+import { removeSync } from '@synod/storage/internal/portable-files';
 
 /**
  * Registers a synchronous step that takes back a change to the disk. Make the change synchronously too, so that no signal is
@@ -61,12 +62,10 @@ export function withTemporaryDirectory<T>(use: (directory: string) => Promise<T>
 
 /** Removes a file or a directory with its contents. */
 export function remove(path: string): void {
-  // At a signal, other threads may still add files, and Node's own retries do not list the directory again.
+  // At a signal, other threads may still add files to a directory that has been listed.
   for (let attempt = 1; ; attempt++) {
     try {
-      rmSync(path, { recursive: true, force: true });
-      // Newer versions of Node stop without an error when a file vanishes while they work.
-      if (existsSync(path)) throw new Error(`${path} could not be removed`);
+      removeSync(path);
       return;
     } catch (error) {
       if (attempt === 5) throw error;

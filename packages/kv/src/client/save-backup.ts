@@ -1,10 +1,10 @@
 // Writes a backup to a temporary file, and renames it only when it is complete and durable.
 import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
-import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SynodError } from '@synod/kernel';
-import { checkBackupFile, refusePlaceInStore, syncPath } from '@synod/server/internal/backup-file';
+import { checkBackupFile, refusePlaceInStore, renameWhenFree, syncPath } from '@synod/server/internal/backup-file';
 
 /**
  * Lets `fill` write a temporary file, which then takes the place of the file that `path` leads to, with that file's mode.
@@ -28,7 +28,7 @@ export async function saveBackup(
     await fill(partial);
     await finish(partial, old);
     signal.throwIfAborted();
-    await rename(partial, target);
+    await renameWhenFree(partial, target);
     await syncPath(dirname(target));
   } catch (cause) {
     await rm(partial, { force: true }).catch(() => {}); // the first failure is the one to report

@@ -1,5 +1,11 @@
 import { nothingDone } from '@synod/kernel/internal/error-fields';
-import type { CheckPlace, Displacement, SharedDirectory, StoreWatch } from '@synod/server/internal/shared-directory';
+import {
+  otherOwnerProblem,
+  type CheckPlace,
+  type Displacement,
+  type SharedDirectory,
+  type StoreWatch,
+} from '@synod/server/internal/shared-directory';
 import { ChurnSet } from '../common/churn-set.js';
 import type { Transport } from '../client/remote/transport.js';
 
@@ -22,6 +28,7 @@ export class OwnStore {
   readonly #directory: SharedDirectory;
   readonly #warn: (message: string) => void;
   #watch: StoreWatch | undefined;
+  #isGivenUp = false;
 
   constructor(directory: SharedDirectory, warn: (message: string) => void) {
     this.#directory = directory;
@@ -47,8 +54,15 @@ export class OwnStore {
     };
   }
 
-  /** A message with advice if the last check has found the store removed or replaced. Otherwise undefined. */
+  /** Treats the store as gone until this client closes, because another host has opened it. */
+  giveUp(): void {
+    this.#isGivenUp = true;
+    this.#changed();
+  }
+
+  /** A message with advice if the store is given up, or the last check has found it removed or replaced. */
   get problem(): string | undefined {
+    if (this.#isGivenUp) return otherOwnerProblem;
     const displacement = this.#watch?.displacement;
     return displacement && problems[displacement];
   }
@@ -102,7 +116,8 @@ export class OwnStore {
   }
 
   #choosePolling(): void {
-    this.#watch?.setPolling(this.#listeners.size > 0 || this.problem !== undefined);
+    const isNeeded = this.#listeners.size > 0 || this.problem !== undefined;
+    this.#watch?.setPolling(isNeeded && !this.#isGivenUp);
   }
 
   #cannotUse(problem: string): string {

@@ -6,7 +6,13 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { SynodError } from '@synod/kernel';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import { connectionsAtMost, defaultLimits } from '@synod/rpc/internal/server-parts';
-import type { Closable, SharedDirectory, SharedSocket } from '@synod/server/internal/shared-directory';
+import {
+  isByOtherOwner,
+  openedElsewhere,
+  type Closable,
+  type SharedDirectory,
+  type SharedSocket,
+} from '@synod/server/internal/shared-directory';
 import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import { graceMs, maxCallsOf, openEtcdPort, type EtcdPort } from '../server/etcd-port.js';
@@ -56,9 +62,14 @@ async function openSockets(node: KvNode, scheme: string, options: OwnerSockets):
   // Above `most` connections, the gRPC host closes idle ones, which takes a moment.
   const most = connectionsAtMost();
   let framesSocket: Closable | undefined;
+  // The workers learn from this reason that they must not take the store over (see `Ownership`).
+  let reason: string | undefined;
+  void node.replica.ended.then((error) => {
+    if (isByOtherOwner(error)) reason = openedElsewhere;
+  });
   const closeRest = async (): Promise<void> => {
     await framesSocket?.close();
-    const closing = [frames.close(graceMs), grpc.close().then((port) => port?.close())];
+    const closing = [frames.close(graceMs, reason), grpc.close().then((port) => port?.close())];
     etcd.close();
     await Promise.all(closing);
   };

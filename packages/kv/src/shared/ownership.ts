@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import type { SharedDirectory, Unlock } from '@synod/server/internal/shared-directory';
+import { isByOtherOwner, type SharedDirectory, type Unlock } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../common/clock.js';
 import { logRefusals } from '../server/refusal-log.js';
 import type { StartedNode } from '../server/start-node.js';
@@ -33,7 +33,12 @@ export interface OwnershipOptions {
   readonly warn: (message: string) => void;
 }
 
-/** One process's part in running a shared store: it runs the server while it has the lock, and otherwise stands by. */
+/**
+ * One process's part in running a shared store: it runs the server while it has the lock, and otherwise stands by.
+ *
+ * If the owner stops because another host has opened the store, it and its workers give the store up. A takeover would
+ * stop the owner on that host, whose workers would do the same, for ever.
+ */
 export class Ownership {
   /** Called when an attempt to take over ends with the store served, by this process or another one. */
   onServedAgain = (): void => {};
@@ -135,7 +140,10 @@ export class Ownership {
   #standBy(ms: number): void {
     if (this.#isClosed) return;
     const awaitDisconnect = (): void => {
-      this.#cancelAttempt = this.#options.directory.onDisconnect(() => this.#beginAttempt());
+      this.#cancelAttempt = this.#options.directory.onDisconnect((hasOtherOwner) => {
+        if (hasOtherOwner) this.#options.ownStore.giveUp();
+        else this.#beginAttempt();
+      });
     };
     this.#cancelAttempt = after(realClock, ms, awaitDisconnect, { background: true });
   }
@@ -174,15 +182,16 @@ export class Ownership {
    * open, because the cause may be temporary, such as a full disk.
    */
   async #serverEnded(cause: Error | undefined): Promise<void> {
+    const { directory, ownStore } = this.#options;
     const reason = cause?.message ?? 'it was shut down';
     // Check whether the store was removed, which an idle client does not poll for. Otherwise the client's next call
     // would wait for a server until its deadline.
-    await this.#options.ownStore.check();
-    this.#warn(
-      `the server of the store in ${this.#options.directory.dataDirectory} has ended, and starts again: ${reason}`,
-    );
+    await ownStore.check();
+    const hasOtherOwner = isByOtherOwner(cause);
+    if (hasOtherOwner) ownStore.giveUp();
+    else this.#warn(`the server of the store in ${directory.dataDirectory} has ended, and starts again: ${reason}`);
     await this.#resign().catch((error: Error) => this.#warn(`its stop has failed: ${error.message}`));
-    this.#standBy(afterFailureMs);
+    if (!hasOtherOwner) this.#standBy(afterFailureMs);
   }
 
   #warn(message: string): void {

@@ -8,6 +8,7 @@ import { LOCK_FILE } from '@synod/storage/internal/lock';
 import { backupFormat } from '../backup-encoder.js';
 
 export { syncPath } from '@synod/storage';
+export { renameWhenFree } from '@synod/storage/internal/portable-files';
 
 const checksumBytes = 32;
 /** The magic number of a bbolt database and its offset in the file. etcd's snapshots have that format. */

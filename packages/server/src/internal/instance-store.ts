@@ -2,10 +2,11 @@
 // its own id. If it is removed from its cluster, it moves its store aside and joins again with an empty one.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { historyRecord, type Storage, type StorageWrite } from '@synod/kernel';
 import { LevelStorage, syncPath, type StoreIdentity } from '@synod/storage';
+import { renameWhenFree } from '@synod/storage/internal/portable-files';
 import { openStore, storeIn, write, type StoreConfiguration } from '../data-directory.js';
 
 const asidePrefix = 'store.removed-';
@@ -28,7 +29,7 @@ const nextIn = (directory: string): string => join(directory, 'rejoining');
 export async function finishSettingAside(directory: string): Promise<void> {
   const next = nextIn(directory);
   if (existsSync(storeIn(directory)) || !existsSync(storeIn(next))) return;
-  await rename(storeIn(next), storeIn(directory));
+  await renameWhenFree(storeIn(next), storeIn(directory));
   await syncPath(directory);
   await rm(next, { recursive: true });
 }
@@ -90,7 +91,7 @@ export async function setStoreAside(
   }
   await syncPath(next);
   const aside = join(isKept ? directory : next, asidePrefix + new Date().toISOString().replaceAll(':', ''));
-  await rename(storeIn(directory), aside);
+  await renameWhenFree(storeIn(directory), aside);
   await finishSettingAside(directory);
   const all = (await readdir(directory)).filter((name) => name.startsWith(asidePrefix)).sort();
   // The names hold the time of day. The store that was just moved is the newest, even if the clock has gone back.

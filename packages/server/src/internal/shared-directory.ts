@@ -1,6 +1,6 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
 import { existsSync } from 'node:fs';
-import { access, constants, lstat, mkdir, realpath, statfs } from 'node:fs/promises';
+import { access, constants, lstat, mkdir, realpath } from 'node:fs/promises';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { join, resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
@@ -8,15 +8,16 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { connectTo } from '@synod/rpc/internal/connection/local-socket';
 import { isLocked } from '@synod/storage';
 import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
+import { isByOtherOwner, openedElsewhere, otherOwnerProblem } from '@synod/storage/internal/other-owner';
 import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
-import { DataDirectoryError, logIn, storeIn } from '../data-directory.js';
-import { lastFailureIn } from '../observation/last-failure.js';
+import { DataDirectoryError, storeIn } from '../data-directory.js';
 import { namedPipes } from '../shared-sockets/named-pipes.js';
+import { notServed } from '../shared-sockets/not-served.js';
 import { refusal, type Closable, type SharedSocket, type Sockets } from '../shared-sockets/sockets.js';
 import { unixSockets } from '../shared-sockets/unix-sockets.js';
 import { ensureWritable } from '../writable.js';
 
-export { checkPlaceFor };
+export { checkPlaceFor, isByOtherOwner, openedElsewhere, otherOwnerProblem };
 export type { CheckPlace, Closable, Displacement, SharedSocket, StoreWatch, Unlock };
 
 const folderName = 'shared';
@@ -89,7 +90,7 @@ export class SharedDirectory {
       const mayHaveOwner = waitedMs < search.leastMs || (await isLocked(directory.#folder));
       if (!mayHaveOwner || waitedMs >= timeoutMs) {
         await directory.close();
-        throw await notServed(path);
+        throw await notServed(path, folderName);
       }
       await realTime.sleep(search.everyMs);
     }
@@ -115,7 +116,7 @@ export class SharedDirectory {
       return new SharedDirectory(path, dataDirectory, await platform.socketsIn(folder));
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
-      if (code === 'ENOENT' || code === 'ENOTDIR') throw await notServed(path);
+      if (code === 'ENOENT' || code === 'ENOTDIR') throw await notServed(path, folderName);
       const isDenied = code === 'EACCES' || code === 'EPERM';
       if (!isDenied) throw new SynodError('config', `cannot use ${path}: ${message}`, { cause });
       const problem = `only the user whose processes share the store in ${path} can reach it`;
@@ -156,17 +157,21 @@ export class SharedDirectory {
    * Keeps an idle connection to the owner, and calls `listener` when that cannot be made or has ended. The server may
    * then have stopped, or only have closed the connection. The connection does not keep the process alive. Returns the
    * function that cancels the wait.
+   *
+   * `hasOtherOwner` is true if the owner has said in its last words that it stops for the cause `openedElsewhere`.
    */
-  onDisconnect(listener: () => void): () => void {
+  onDisconnect(listener: (hasOtherOwner: boolean) => void): () => void {
     // An idle connection to the other socket would make the owner load gRPC.
     const connection = connectTo(this.framesSocket).unref().resume();
-    let isAccepted = false;
+    // The owner sends only a greeting and a goodbye on this connection.
+    let received = '';
     let cancel = (): void => void connection.off('close', closed).destroy();
     const closed = (): void => {
-      if (isAccepted) listener();
-      else cancel = this.#onGrpcDisconnect(listener);
+      const wasAccepted = received !== '';
+      if (wasAccepted) listener(received.includes(openedElsewhere));
+      else cancel = this.#onGrpcDisconnect(() => listener(false));
     };
-    connection.once('data', () => (isAccepted = true));
+    connection.on('data', (chunk: Buffer) => (received += chunk.toString('latin1')));
     connection.on('close', closed);
     return () => cancel();
   }
@@ -198,32 +203,4 @@ export class SharedDirectory {
 /** Whether a running process has the store of a data directory open. */
 export function isInUse(dataDirectory: string): Promise<boolean> {
   return isLocked(storeIn(dataDirectory));
-}
-
-async function notServed(path: string): Promise<SynodError> {
-  return new SynodError('unavailable', `no shared store is running in ${path}: ${await whyNotServed(path)}`);
-}
-
-async function whyNotServed(path: string): Promise<string> {
-  if (!existsSync(path)) return 'there is no such directory';
-  const obstacle = existsSync(storeIn(path)) ? await obstacleToStart(path) : undefined;
-  if (obstacle) return `${obstacle}. Remove that cause; the processes that share the store then take it up again`;
-  if (await isLocked(join(path, folderName))) return 'a process has locked it, but does not serve its socket';
-  if (await isInUse(path)) return 'a process has opened the store without `shared: true`';
-  if (existsSync(storeIn(path))) return 'start a program that opens it with `shared: true`';
-  if (existsSync(logIn(path)))
-    return 'its folder `store` is gone, although a store has run there. Put it back, or restore a backup';
-  return 'it is not the `dataDirectory` of a store';
-}
-
-/**
- * Looks in the log and at the free disk space for a reason why the store cannot start. The lock does not reveal a
- * failing process, which releases it between its attempts.
- */
-async function obstacleToStart(path: string): Promise<string | undefined> {
-  const failure = await lastFailureIn(logIn(path));
-  if (failure !== undefined) return `its server has failed, and server.log says ${JSON.stringify(failure)}`;
-  // The log shows no failure, but a full disk may have kept the failure from being logged.
-  const space = await statfs(path).catch(() => undefined);
-  return space && space.blocks > 0 && space.bavail === 0 ? 'its disk is full' : undefined;
 }

@@ -31,7 +31,10 @@ export interface Sockets extends Closable {
 }
 
 export interface SocketPlatform {
-  /** Keeps other users from the sockets of an existing folder, or rejects with a `refusal`. */
+  /**
+   * Keeps other users from the sockets of an existing folder, or rejects with a `refusal`. On Windows it does nothing,
+   * because Node cannot set rights there: the folder has those of the data directory.
+   */
   makePrivate(folder: string): Promise<void>;
   /** Changes nothing in the folder. */
   socketsIn(folder: string): Promise<Sockets>;
@@ -42,6 +45,6 @@ export const fileNames = { grpc: 'socket', frames: 'frames' } as const;
 
 /** The error for a data directory in which no store can be shared. */
 export function refusal(problem: string): SynodError {
-  const advice = 'Use another data directory, or run `synod-kv-server` and connect with `endpoints`';
+  const advice = 'Use another data directory, on a local disk, or run `synod-kv-server` and connect with `endpoints`';
   return new SynodError('config', `shared: ${problem}. ${advice}`);
 }

@@ -5,6 +5,7 @@ import { chmod, lstat, rename, rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { connectTo } from '@synod/rpc/internal/connection/local-socket';
+import { isSameFile } from '@synod/storage/internal/portable-files';
 import { shortPathTo, type ShortPath } from './short-path.js';
 import {
   fileNames,
@@ -16,6 +17,8 @@ import {
 } from './sockets.js';
 
 const onlyOwner = 0o700;
+/** The errors of `bind` on a file system that has no sockets. The folder's rights were checked before. */
+const withoutSockets = new Set<string | undefined>(['ENOTSUP', 'EOPNOTSUPP', 'EPERM', 'EACCES', 'EINVAL', 'ENOSYS']);
 
 export const unixSockets: SocketPlatform = {
   async makePrivate(folder) {
@@ -41,11 +44,13 @@ export const unixSockets: SocketPlatform = {
 
 class UnixSocket implements SharedSocket {
   readonly address: string;
+  readonly #folder: string;
   readonly #name: string;
   readonly #shortPath: ShortPath;
 
   constructor(folder: string, name: string, shortPath: ShortPath) {
     this.address = `unix:${join(folder, name)}`;
+    this.#folder = folder;
     this.#name = name;
     this.#shortPath = shortPath;
   }
@@ -75,7 +80,11 @@ class UnixSocket implements SharedSocket {
   async listen(start: StartServer, accept: (connection: Socket) => void): Promise<Closable> {
     // The temporary name is as long as the final one, so it also fits the length limit for socket paths.
     const temporary = this.#pathOf(randomBytes(this.#name.length / 2).toString('hex'));
-    const server = await start(temporary, accept);
+    const server = await start(temporary, accept).catch((error: Error) => {
+      const { code } = (error.cause ?? error) as NodeJS.ErrnoException;
+      if (!withoutSockets.has(code)) throw error;
+      throw refusal(`a Unix socket cannot be created in ${this.#folder} (${code}), as on many network and VM mounts`);
+    });
     try {
       await chmod(temporary, 0o600);
       const own = await lstat(temporary, { bigint: true });
@@ -83,7 +92,7 @@ class UnixSocket implements SharedSocket {
       const removeOwn = async (): Promise<void> => {
         const path = this.#pathOf(this.#name);
         const found = await lstat(path, { bigint: true });
-        if (found.dev === own.dev && found.ino === own.ino) await rm(path);
+        if (isSameFile(found, own)) await rm(path);
       };
       return {
         async close() {

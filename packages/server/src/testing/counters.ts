@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddresses } from '@synod/cluster';
@@ -6,6 +6,7 @@ import type { ServerOptions } from '../options.js';
 import type { RunningServer } from '../running-server.js';
 import { startServer } from '../start-server.js';
 import { Counter } from './counter.js';
+import { removeSync } from '@synod/storage/internal/portable-files';
 
 /** A counter that runs as a server. */
 export interface CounterServer {
@@ -62,6 +63,6 @@ export class Counters {
   /** Stops what was started, last first, and removes the directory. */
   async close(): Promise<void> {
     for (const server of this.#started.reverse()) await server.stop();
-    rmSync(this.directory, { recursive: true });
+    removeSync(this.directory);
   }
 }

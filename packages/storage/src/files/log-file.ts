@@ -50,6 +50,17 @@ export function readLogFile(bytes: Uint8Array): LogFile {
 }
 
 /**
+ * The offset of a record with an intact first fragment at any place behind `from`. Unlike `recordFrom`, this also finds
+ * one behind a destroyed header. It suits only a manifest, which holds no stored values.
+ */
+export function anyRecordBehind(bytes: Uint8Array, from: number): number | undefined {
+  for (let at = from + 1; at + HEADER <= bytes.length; at++) {
+    if (bytes[at + 6]! <= FIRST && endOfFragment(bytes, at) !== undefined) return at;
+  }
+  return undefined;
+}
+
+/**
  * The offset of the next fragment header: `at` itself, or the start of the next block if this block has no room for a
  * header.
  */

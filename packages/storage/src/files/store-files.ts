@@ -6,10 +6,12 @@ import { Damage, inFile } from './damage.js';
 import { readLogFile } from './log-file.js';
 import { readManifest, type Manifest } from './manifest.js';
 
+export const CURRENT_TEXT: RegExp = /^(MANIFEST-\d+)\n$/;
+
 /** The name of the active manifest, as given in `CURRENT`. Every open of a LevelDB writes a new manifest. */
 export async function manifestNameOf(directory: string): Promise<string> {
   const current = await read(directory, 'CURRENT');
-  const name = /^(MANIFEST-\d+)\n$/.exec(current.toString('latin1'))?.[1];
+  const name = CURRENT_TEXT.exec(current.toString('latin1'))?.[1];
   if (name === undefined) throw new Damage('CURRENT: names no manifest');
   return name;
 }

@@ -100,6 +100,10 @@ export class JournalFile {
     return { checksum, durable };
   }
 
+  requireOnlyOwner(): Promise<void> {
+    return this.#file.requireOnlyOwner();
+  }
+
   close(): void {
     this.#file.close();
   }

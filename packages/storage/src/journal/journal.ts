@@ -38,7 +38,7 @@ export const journalNames = ['journal-1', 'journal-2'] as const;
 
 export type OpenFile = (path: string, options: SyncedFileOptions) => SyncedFile;
 
-const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
+export const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
 
 /**
  * Holds the writes since the last checkpoint, in two files that are used alternately. When a checkpoint begins, the
@@ -157,6 +157,11 @@ export class Journal {
     const fileSize = this.#files[present].size;
     if (this.#sizes.isBehind(present, fileSize)) await this.#sizes.record(present, fileSize);
     this.#last = { number, checksum };
+  }
+
+  /** Rejects if another process has opened the store. `append` checks that by itself. */
+  requireOnlyOwner(): Promise<void> {
+    return this.#files[0].requireOnlyOwner();
   }
 
   close(): void {

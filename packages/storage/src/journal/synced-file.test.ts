@@ -118,7 +118,7 @@ describe('on a disk whose syncs take the given times', () => {
     let readings = 0;
     jest.spyOn(realTime, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
     const offLoop = jest.spyOn(diskThreads, 'write');
-    offLoop.mockImplementation(() => ({ result: Promise.resolve(), elapsedMs: () => ms, needsPool: false }));
+    offLoop.mockImplementation(() => ({ result: Promise.resolve(undefined), elapsedMs: () => ms, needsPool: false }));
     const file = new SyncedFile(path, { create: true });
     const blocked: number[] = [];
     try {

@@ -8,9 +8,11 @@ import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } fr
 import { invariant, systemClock } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { WriteWaits } from '../disk-time.js';
+import { namesAnotherInPool, namesAnotherNow, otherOwnerError, type OwnManifest } from '../other-owner.js';
+import { isSameFile } from '../portable-files.js';
 import { diskThreads } from '../threads/disk-threads.js';
-import { findNow, type Found } from '../threads/file-calls.js';
-import { mostWriteBytes, type OpenedFile } from '../threads/thread-source.js';
+import { findInPool, findNow, type Found } from '../threads/file-calls.js';
+import { lookMs, mostWriteBytes, type OpenedFile } from '../threads/thread-source.js';
 import { DiskSpeed } from './disk-speed.js';
 
 /**
@@ -27,9 +29,6 @@ const turnMs = 5;
 
 /** On an event loop whose turns are long, consecutive syncs may block for this share of a turn before they yield. */
 const turnShare = 1 / 4;
-
-/** The least interval between two checks that the file has not been removed or replaced, in milliseconds. */
-const lookMs = 100;
 
 /** What the files of one store know about their disk. Only one of those files may have a write in flight. */
 export class StoreDisk {
@@ -53,6 +52,8 @@ export interface SyncedFileOptions {
   readonly quickMs?: number;
   /** By default, the file counts as a store of its own. */
   readonly disk?: StoreDisk;
+  /** With this, a write fails if another process has opened the store (see other-owner.ts). */
+  readonly manifest?: OwnManifest | undefined;
 }
 
 /** A file whose writes are durable once `write` has resolved. The caller must keep at most one write in flight. */
@@ -74,10 +75,10 @@ export class SyncedFile {
 
   /** Opens the file for reading and writing. Errors of `node:fs` are passed on. */
   constructor(path: string, options: SyncedFileOptions = {}) {
-    const { create = false, quickMs = defaultQuickMs, disk = new StoreDisk() } = options;
+    const { create = false, quickMs = defaultQuickMs, disk = new StoreDisk(), manifest } = options;
     const descriptor = openSync(path, create ? 'w+' : 'r+');
     const { dev, ino, size } = fstatSync(descriptor, { bigint: true });
-    this.#file = { path, descriptor, dev, ino };
+    this.#file = { path, descriptor, dev, ino, manifest };
     this.#disk = disk;
     this.#quickMs = quickMs;
     this.#size = Number(size);
@@ -102,7 +103,7 @@ export class SyncedFile {
   /**
    * Writes `bytes` at offset `at`, and resolves when they are durable. Rejects with the errors of `node:fs`, in which
    * case some or all of the bytes may still be in the file. Also rejects if a periodic check finds the file removed or
-   * replaced, because a restart would not find the bytes.
+   * replaced, because a restart would not find the bytes, and if another process has opened the store.
    */
   async write(bytes: Uint8Array, at: number): Promise<void> {
     invariant(!this.#isClosed, 'a closed file is not written');
@@ -124,11 +125,14 @@ export class SyncedFile {
       const tookMs = await this.#writeOffLoop(bytes, at);
       return speed.record(start, tookMs, this.#quickMs);
     }
+    // After a pause, check before the write too, because it could overwrite what the other owner has written meanwhile.
+    if (looks) this.#requireOwnManifest();
     for (let done = 0; done < bytes.length;) {
       done += writeSync(descriptor, bytes, done, bytes.length - done, at + done);
     }
     this.#size = Math.max(this.#size, at + bytes.length);
     fdatasyncSync(descriptor);
+    this.#requireOwnManifest();
     const end = realTime.now();
     speed.record(start, end - start, this.#quickMs);
     this.#blockedMs += end - start;
@@ -143,7 +147,8 @@ export class SyncedFile {
     do {
       const piece = bytes.subarray(done, done + mostWriteBytes);
       const write = diskThreads.write(this.#file, piece, at + done);
-      await this.#disk.waits.count(write);
+      const result = await this.#disk.waits.count(write);
+      if (result === 'otherManifest') this.#failByOtherManifest();
       tookMs += write.elapsedMs();
       done += piece.length;
     } while (done < bytes.length);
@@ -156,9 +161,28 @@ export class SyncedFile {
    * is there.
    */
   #requireInPlace(place: Found): void {
-    const { path, ino, dev } = this.#file;
-    if (place?.ino === ino && place.dev === dev) return;
-    throw new Error(`${path} was ${place ? 'replaced' : 'removed'} while it was in use`);
+    if (place && isSameFile(place, this.#file)) return;
+    throw new Error(`${this.#file.path} was ${place ? 'replaced' : 'removed'} while it was in use`);
+  }
+
+  #requireOwnManifest(): void {
+    const { manifest } = this.#file;
+    if (manifest && namesAnotherNow(manifest)) this.#failByOtherManifest();
+  }
+
+  /** Another manifest shows another owner, unless a different store has taken the place of this one. */
+  #failByOtherManifest(): never {
+    this.#requireInPlace(findNow(this.#file.path));
+    throw otherOwnerError();
+  }
+
+  /** Makes the check of `write` for another owner without a write, in Node's thread pool. */
+  async requireOnlyOwner(): Promise<void> {
+    const { path, manifest } = this.#file;
+    if (!manifest || !(await namesAnotherInPool(manifest))) return;
+    const [place] = await findInPool([path]).catch(() => []);
+    // Once this file is closed, the store may have a rightful new owner.
+    if (place && isSameFile(place, this.#file) && !this.#isClosed) throw otherOwnerError();
   }
 
   /**

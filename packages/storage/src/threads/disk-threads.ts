@@ -7,7 +7,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { Stopwatch, waitForPool, type Wait } from '../disk-time.js';
 import { DiskThread } from './disk-thread.js';
 import { findInPool, writeInPool, type Found } from './file-calls.js';
-import { mostWriteBytes, type OpenedFile, type Reply, type Request } from './thread-source.js';
+import { mostWriteBytes, type OpenedFile, type Reply, type Request, type WriteResult } from './thread-source.js';
 
 /** A thread takes about 9 MiB, so further requests wait for one of these. Node's pool has as many by default. */
 const mostThreads = 4;
@@ -86,9 +86,9 @@ export const diskThreads = {
    * Writes and syncs at most `mostWriteBytes`. `bytes` must stay unchanged, and the file open, until the result has
    * settled.
    */
-  write(file: OpenedFile, bytes: Uint8Array, at: number): Wait<void> {
+  write(file: OpenedFile, bytes: Uint8Array, at: number): Wait<WriteResult> {
     invariant(bytes.length <= mostWriteBytes, "a write fits into a thread's buffer");
-    return submit({ kind: 'write', file, bytes, at }, () => writeInPool(file.descriptor, bytes, at));
+    return submit({ kind: 'write', file, bytes, at }, () => writeInPool(file, bytes, at));
   },
 
   /** Finds the file at each path. */

@@ -2,17 +2,25 @@
 import { fdatasync, statSync, write } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import type { FileIdentity } from './thread-source.js';
+import { namesAnotherInPool } from '../other-owner.js';
+import type { FileIdentity } from '../portable-files.js';
+import type { OpenedFile, WriteResult } from './thread-source.js';
 
 /** The file at a path, if there is one. */
 export type Found = FileIdentity | undefined;
 
-export async function writeInPool(descriptor: number, bytes: Uint8Array, at: number): Promise<void> {
+export async function writeInPool(
+  { descriptor, manifest }: OpenedFile,
+  bytes: Uint8Array,
+  at: number,
+): Promise<WriteResult> {
+  if (manifest && (await namesAnotherInPool(manifest))) return 'otherManifest';
   for (let done = 0; done < bytes.length;) {
     const { bytesWritten } = await promisify(write)(descriptor, bytes, done, bytes.length - done, at + done);
     done += bytesWritten;
   }
   await promisify(fdatasync)(descriptor);
+  return manifest && (await namesAnotherInPool(manifest)) ? 'otherManifest' : undefined;
 }
 
 export function findInPool(paths: readonly string[]): Promise<Found[]> {

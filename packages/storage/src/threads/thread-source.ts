@@ -1,16 +1,21 @@
 // The program of a disk thread, and the messages that it exchanges with the event loop.
-
-/** What distinguishes a file from another one at the same path. */
-export interface FileIdentity {
-  readonly dev: bigint;
-  readonly ino: bigint;
-}
+import { CURRENT_TEXT } from '../files/store-files.js';
+import type { OwnManifest } from '../other-owner.js';
+import type { FileIdentity } from '../portable-files.js';
 
 /** A file that the event loop has opened for writing. */
 export interface OpenedFile extends FileIdentity {
   readonly path: string;
   readonly descriptor: number;
+  /** If set, each write checks that `CURRENT` names no other manifest: after its sync, and after a pause also first. */
+  readonly manifest?: OwnManifest | undefined;
 }
+
+/** The result of a write that has found another manifest. The bytes may be in the file. */
+export type WriteResult = 'otherManifest' | undefined;
+
+/** The least interval between two checks before a write that its file is still the store's, in milliseconds. */
+export const lookMs = 100;
 
 /** The size of the buffer that each thread shares with the event loop. Only its used pages take memory. */
 export const mostWriteBytes = 4 << 20;
@@ -72,9 +77,9 @@ export type PostedReply = Reply | number;
  *
  * The threads of Node share their descriptors, so a write needs no new one, and works at the limit of open files. Where
  * they do not, as in Deno, the thread opens the file itself. It finds that out at a file's first write, and keeps the
- * result until the file's `CloseNotice`.
+ * result until the file's `CloseNotice`. It compares only results of `fstat`, so it needs no `isSameFile`.
  */
-export const threadSource = `
+export const threadSource: string = `
 const fs = require('node:fs');
 const { performance } = require('node:perf_hooks');
 const { parentPort, workerData: shared } = require('node:worker_threads');
@@ -103,16 +108,41 @@ function reach(file) {
   return undefined;
 }
 
+const currentBytes = Buffer.alloc(64);
+
+function readCurrent(path) {
+  const descriptor = fs.openSync(path, 'r');
+  try {
+    const length = fs.readSync(descriptor, currentBytes);
+    return currentBytes.toString('latin1', 0, length);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+function namesAnother(manifest) {
+  if (manifest === undefined) return false;
+  try {
+    const name = ${CURRENT_TEXT}.exec(readCurrent(manifest.path))?.[1];
+    return name !== undefined && name !== manifest.name;
+  } catch {
+    return false;
+  }
+}
+
 function write([loopDescriptor, length, at]) {
   const known = files.get(loopDescriptor);
   known.reached ??= reach(known.file);
   if (known.reached === undefined) return { kind: 'declined' };
   const { descriptor } = known.reached;
+  const followsPause = performance.now() - known.wroteAt >= ${lookMs};
+  if (followsPause && namesAnother(known.file.manifest)) return { kind: 'done', value: 'otherManifest' };
   for (let done = 0; done < length; ) {
     done += fs.writeSync(descriptor, shared.bytes, done, length - done, at + done);
   }
   fs.fdatasyncSync(descriptor);
-  return { kind: 'done' };
+  known.wroteAt = performance.now();
+  return { kind: 'done', value: namesAnother(known.file.manifest) ? 'otherManifest' : undefined };
 }
 
 function find(path) {
@@ -126,7 +156,7 @@ function find(path) {
 }
 
 function open({ file }) {
-  files.set(file.descriptor, { file, reached: undefined });
+  files.set(file.descriptor, { file, reached: undefined, wroteAt: -Infinity });
 }
 
 function close({ descriptor }) {
@@ -150,7 +180,7 @@ parentPort.on('message', (message) => {
   const reply = replyTo(message);
   const tookMs = performance.now() - start;
   Atomics.store(shared.lastTookMs, 0, Math.round(tookMs));
-  const isWritten = message.kind !== 'find' && reply.kind === 'done';
+  const isWritten = message.kind !== 'find' && reply.kind === 'done' && reply.value === undefined;
   parentPort.postMessage(isWritten ? tookMs : { ...reply, tookMs });
 });
 parentPort.postMessage('ready');

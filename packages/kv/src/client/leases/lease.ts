@@ -102,7 +102,9 @@ export class RenewedLease implements Lease {
     this.ttl = checkTtl(ttl);
     const abort = (): void => this.lose(`is no longer renewed, because ${whyStopped(closing)}`);
     this.#undo = [cleanups.hold(), follow({ abort }, cleanups.stopped)];
-    const unwatch = backend.onStoreGone?.(() => this.lose('has ended, because its store was removed or replaced'));
+    const unwatch = backend.onStoreGone?.(() =>
+      this.lose('has ended, because its store was removed or replaced, or another host has opened it'),
+    );
     if (unwatch) this.#undo.push(unwatch);
   }
 

@@ -46,11 +46,14 @@ export class FramePort implements ConnectionPort {
     if (this.#onLastClosed) connection.closeWhenDone(stopping);
   }
 
-  /** Refuses new calls, and waits at most `graceMs` for the running ones to finish and the clients to close. */
-  async close(graceMs: number): Promise<void> {
+  /**
+   * Refuses new calls, and waits at most `graceMs` for the running ones to finish and the clients to close. The connected
+   * clients get the `reason`.
+   */
+  async close(graceMs: number, reason: string = stopping): Promise<void> {
     const closed = new Promise<void>((resolve) => (this.#onLastClosed = resolve));
     if (this.#connections.size === 0) this.#onLastClosed!();
-    for (const connection of this.#connections) connection.closeWhenDone(stopping);
+    for (const connection of this.#connections) connection.closeWhenDone(reason);
     // A connection without a call gets the same time. Its client may be busy, and write before it reads the goodbye.
     // That write would break a destroyed connection, and the client would never learn that nobody has read it.
     const timer = realTime.setTimeout(() => {
