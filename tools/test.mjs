@@ -7,12 +7,13 @@
 // a file that does not load, a task without results) counts as one failure each.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from './build/shipped.mjs';
 import { readOutcome, resultsFile } from './jest/results.mjs';
 import { tiers } from './jest/suites.mjs';
 import { leftOutOn } from './windows-projects.mjs';
+import { removeSync } from './build/remove-sync.mjs';
 
 const nx = join(repository, 'node_modules/nx/dist/bin/nx.js');
 const totalsFile = join(repository, '.nx/totals.json');
@@ -38,7 +39,7 @@ async function runQuick(options) {
   const projects = selected.filter((project) => !leftOut.includes(project));
   if (projects.length === 0) totals.failures.push('there was nothing to run');
   const files = projects.map((project) => resultsFile('test', project));
-  for (const file of [totalsFile, ...files]) rmSync(file, { force: true });
+  for (const file of [totalsFile, ...files]) removeSync(file);
   if (leftOut.length > 0) {
     summaries.push(`On Windows, the tests of these projects do not run: ${leftOut.join(', ')}. WSL runs all tests.`);
     // The README's programs need these projects too.
@@ -64,7 +65,7 @@ function excludingAllBut(projects) {
 /** The projects that Nx selects with these options. */
 async function projectsToTest(options) {
   const planFile = join(repository, '.nx/plan.json');
-  rmSync(planFile, { force: true });
+  removeSync(planFile);
   await runNode([nx, 'run-many', '-t', 'test', `--graph=${planFile}`, ...options], { stdout: 'ignore' });
   const targets = Object.values(readJson(planFile)?.tasks.tasks ?? {}).map(({ target }) => target);
   return targets.filter(({ target }) => target === 'test').map(({ project }) => project);
@@ -119,7 +120,7 @@ function requireKnown(suites) {
 async function runSuite(suite, run) {
   console.log(`\n> ${suite}`);
   const start = performance.now();
-  rmSync(resultsFile(suite), { force: true });
+  removeSync(resultsFile(suite));
   const exitCode = await run(suite);
   const outcome = readOutcome(suite, resultsFile(suite));
   if (exitCode !== 0 && outcome.failures.length === 0) {

@@ -2,17 +2,18 @@
 // with ts-proto, see proto/buf.gen.yaml), with the descriptors of all services for server reflection. It also copies the
 // protos and those descriptors to packages/transport/proto, for clients in any language.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeSync } from './remove-sync.mjs';
 
 const root = new URL('../../', import.meta.url);
 const path = (relative) => fileURLToPath(new URL(relative, root));
 
 const scratch = mkdtempSync(join(tmpdir(), 'synod-codegen-'));
-process.on('exit', () => rmSync(scratch, { recursive: true }));
+process.on('exit', () => removeSync(scratch));
 // Descriptor sets are lists: one behind the other they are one list.
 const descriptors = Buffer.concat(
   ['proto', 'node_modules/grpc-health-check/proto'].map((folder) => {
@@ -29,7 +30,7 @@ writeFileSync(
 );
 
 const shipped = path('packages/transport/proto');
-rmSync(shipped, { recursive: true, force: true });
+removeSync(shipped);
 mkdirSync(shipped, { recursive: true });
 await cp(path('proto/synod'), `${shipped}/synod`, { recursive: true });
 writeFileSync(`${shipped}/descriptors.binpb`, descriptors);

@@ -10,7 +10,6 @@ import {
   readFileSync,
   realpathSync,
   renameSync,
-  rmSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -20,6 +19,7 @@ import { writeEntryFiles } from './entry-files.mjs';
 import { packedPagesOfRoot, withRootImports } from './packed-pages.mjs';
 import { replaceFiles, restoreFiles } from './replaced-files.mjs';
 import { repository, shippedWorkspaces } from './shipped.mjs';
+import { removeSync } from './remove-sync.mjs';
 
 const { env } = process;
 const dist = join(repository, 'dist');
@@ -78,7 +78,7 @@ async function assemble(target) {
   // Imported only now, because they need packages that `build` installs.
   const { addCommonJs } = await import('./commonjs.mjs');
   const { withoutInternalMembers } = await import('./packed-declarations.mjs');
-  rmSync(target, { recursive: true, force: true });
+  removeSync(target);
   /** @type {{ name: string, files: { path: string }[] }[]} */
   const packed = Object.values(
     JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json', '--ignore-scripts'])),
@@ -124,10 +124,10 @@ function withRootImportsInComments(declarations) {
 
 function replaceDist() {
   const old = `${staged}-old`;
-  rmSync(old, { recursive: true, force: true });
+  removeSync(old);
   if (existsSync(dist)) renameSync(dist, old);
   renameSync(staged, dist);
-  rmSync(old, { recursive: true, force: true });
+  removeSync(old);
 }
 
 /**

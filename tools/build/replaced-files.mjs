@@ -1,9 +1,10 @@
 // npm cannot be told to pack the root package from another folder, so the pages that differ in its tarball are replaced
 // while it packs. A journal is written first, by which the next packing cleans up after one that was interrupted.
 // All paths are relative to the repository.
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from './shipped.mjs';
+import { removeSync } from './remove-sync.mjs';
 
 const pagesJournal = '.nx/replaced-pages.json';
 
@@ -30,7 +31,7 @@ export function restoreFiles(journal = pagesJournal) {
   for (const { path, original, packed } of replacements) {
     if (read(path) === packed) writeAtOnce(path, original);
   }
-  rmSync(join(repository, journal), { force: true });
+  removeSync(join(repository, journal));
   return replacements.length > 0;
 }
 

@@ -1,16 +1,17 @@
 // `npm run stage`: copies each public workspace to .nx/packages, as it is published. `npm pack ./.nx/packages/kv` makes
 // a tarball of one. A copy has the pages that it cites, and its declarations lack the members that are marked `@internal`.
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { basename, dirname, join, posix, relative, sep } from 'node:path';
 import { withoutInternalMembers } from './packed-declarations.mjs';
 import { packedPagesOfWorkspace } from './packed-pages.mjs';
 import { filesAt, repository, shippedWorkspaces, stagedFolderOf } from './shipped.mjs';
+import { removeSync } from './remove-sync.mjs';
 
 for (const { folder, manifest } of shippedWorkspaces()) {
   const source = relative(repository, folder).replaceAll(sep, '/');
   const staged = stagedFolderOf(folder);
-  rmSync(staged, { recursive: true, force: true });
+  removeSync(staged);
   // npm selects among these by the manifest's `files`.
   await cp(folder, staged, { recursive: true, filter: (path) => basename(path) !== 'node_modules' });
 

@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { removeSync } from '../build/remove-sync.mjs';
 
 /**
  * A workspace in a temporary folder, for checks that must be seen to fail. `files` maps paths to contents; every
@@ -17,5 +18,5 @@ export function makeWorkspace(files) {
   for (const folder of new Set(folders)) {
     symlinkSync(join(root, folder), join(root, 'node_modules', '@synod', basename(folder)));
   }
-  return { root, dispose: () => rmSync(root, { recursive: true, force: true }) };
+  return { root, dispose: () => removeSync(root) };
 }

@@ -1,12 +1,13 @@
 // Checks that a built checkout opens a fixture, finds all that its writer has read from it, and takes new writes.
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
 import { everySecond, jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
+import { removeSync } from '../build/remove-sync.mjs';
 
 /**
  * What the writer of a fixture has noted about it.
@@ -49,7 +50,7 @@ export async function expectOpensWhole(checkout, fixture) {
     await goOn(cluster, { ...contents, blocks: found.blocks }, fixture);
   } finally {
     await cluster?.kill();
-    rmSync(directory, { recursive: true });
+    removeSync(directory);
   }
 }
 

@@ -2,7 +2,7 @@
 // Prints the lines of surface.txt that the built checkout no longer offers, and fails if there are any.
 // --update also adds what is new to the report. It never removes a line.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { load } from './cluster.mjs';
 import { entryPointsOf, packagesOf } from './entry-points.mjs';
 import { readTypes } from './type-paths.mjs';
+import { removeSync } from '../build/remove-sync.mjs';
 
 const header = `# What Synod offers to programs. \`npm run surface\` adds lines; none is ever removed.
 # .member   (0) parameter   () result   new(0) constructor parameter   ="literal"   ? may be left out
@@ -112,6 +113,6 @@ async function probeRoutes() {
     }
   } finally {
     await replica.stop();
-    rmSync(dataDirectory, { recursive: true });
+    removeSync(dataDirectory);
   }
 }

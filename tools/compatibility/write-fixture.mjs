@@ -1,10 +1,11 @@
 // Writes one fixture: the data directories of a whole cluster that a built checkout has run, and what it read from them.
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pack, restore, startCluster, synod } from './cluster.mjs';
 import { phases, plain, systems } from './systems.mjs';
+import { removeSync } from '../build/remove-sync.mjs';
 
 /**
  * What can happen to a system's cluster, besides the writes of both phases:
@@ -51,14 +52,14 @@ export async function writeFixture({ checkout, system, history, folder }) {
     await (history === 'imported' ? importInto(cluster, options, write) : write(cluster, phases[0]));
     if (joins) await cluster.call('S1', 'removeServer', 'S3');
     await cluster.stop(); // writes a checkpoint
-    if (losesDisk) rmSync(join(directory, 'data/S3'), { recursive: true });
+    if (losesDisk) removeSync(join(directory, 'data/S3'));
     cluster = await startCluster({ ...options, replacedAt, replace: history === 'replaced', joins });
     await write(cluster, phases[1]);
     const file = join(folder, `${system}-${history}`);
     if (history === 'restored') {
       await synod(options, 'backup', '--connect', cluster.addressOf('S1'), '--out', `${file}.backup`);
       await cluster.kill();
-      rmSync(join(directory, 'data'), { recursive: true });
+      removeSync(join(directory, 'data'));
       await restore(options, `${file}.backup`);
       cluster = await startCluster(options);
       await observe(cluster); // submits the pending transfers again, which a backup leaves out
@@ -69,7 +70,7 @@ export async function writeFixture({ checkout, system, history, folder }) {
     writeFileSync(`${file}.data.gz`, pack(join(directory, 'data')));
   } finally {
     await cluster?.kill();
-    rmSync(directory, { recursive: true });
+    removeSync(directory);
   }
 }
 

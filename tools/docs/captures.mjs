@@ -2,12 +2,13 @@
 // played, the server that led was killed, the others go on, it is started again and catches up.
 //
 // Times, ports and hashes are those of the run.
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Pty } from '@synod/pty';
 import { terminalSvg } from './terminal-svg.mjs';
+import { removeSync } from '../build/remove-sync.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const samples = join(root, 'docs', 'samples');
@@ -27,7 +28,7 @@ try {
   await record(['up', '--tokens'], { columns: 80, rows: 24 }, firstStart);
   await record(['up', file], { columns: 104, rows: 30 }, session);
 } finally {
-  rmSync(folder, { recursive: true });
+  removeSync(folder);
 }
 
 async function record(args, size, steps) {

@@ -5,10 +5,11 @@
 // the machine that made the sample, and hashes of blocks differ from run to run, for they cover the ids of the
 // transfers, which begin with a random prefix of the run.
 import { spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeSync } from '../build/remove-sync.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const samples = join(root, 'docs', 'samples');
@@ -72,7 +73,7 @@ async function play({ file, flags = [], commands }) {
       .replace(/output_\d{8}_\d{2}_\d{2}\.log/, 'output_<ddmmyyyy_hh_mm>.log')
       .replace(/^Data: .*?(?= \()/m, 'Data: <temporary folder>');
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    removeSync(folder);
   }
 }
 

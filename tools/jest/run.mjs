@@ -3,12 +3,13 @@
 //   node run.mjs --suite=NAME [jest options]   one suite (tools/jest/suites.mjs)
 //     --failOnSkipped                          a skipped test fails the run, so that Nx does not cache it as passed
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { repository } from '../build/shipped.mjs';
 import { jest, jestArguments, jestEnvironment, nodeFlags } from './command.mjs';
 import { readOutcome, resultsFile } from './results.mjs';
 import { filesOf, namesOf, testRoots } from './suites.mjs';
+import { removeSync } from '../build/remove-sync.mjs';
 
 const isOwn = (/** @type {string} */ arg) => arg.startsWith('--suite=') || arg === '--failOnSkipped';
 const given = process.argv.slice(2);
@@ -45,7 +46,7 @@ function optionsOfSuite() {
     console.error(`No test file belongs to the suite "${suite}".`);
     process.exit(1);
   }
-  rmSync(results, { force: true });
+  removeSync(results);
   mkdirSync(dirname(results), { recursive: true });
   const hasNamePattern = args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
   const names = hasNamePattern ? [] : ['-t', namesOf(suite).source];
