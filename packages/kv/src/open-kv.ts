@@ -25,7 +25,7 @@ import { logRefusals } from './server/refusal-log.js';
 const importClient = lateImport('the remote client', () => import('./client/remote/port-backend.js'), {
   neededFiles: 16,
 });
-const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'), { neededFiles: 16 });
+const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'), { neededFiles: 20 });
 const importServer = lateImport("the store's server", async () => ({
   ...(await import('./server/start-node.js')),
   ...(await import('./server/own-backup.js')),

@@ -35,9 +35,9 @@ async function openStore() {
   });
   const kv = withJobs(new KvClient({ ...backend, call }, undefined));
   clients.push(kv);
-  // A new store enables its feature level.
-  await loop.runUntil(new Promise<void>((resolve) => loop.after(2_000, resolve)));
-  return { kv, arrivals };
+  // A new store enables its feature level, and the program of the last test ceases to count as busy.
+  await loop.runUntil(new Promise<void>((resolve) => loop.after(10_000, resolve)));
+  return { kv, node, arrivals };
 }
 
 function times<T>(count: number, make: (i: number) => T): T[] {
@@ -74,9 +74,13 @@ async function runRandomProgram(seed: number): Promise<void> {
 
   let steps = 0;
   let isTimerDue = false;
+  /** The callback of the first long step. Until that step, the store cannot know that the program is busy. */
+  let firstLongStep: number | undefined;
   const step = (ms: number) => {
-    assert.ok(!isTimerDue, `seed ${seed}: no timer ran after a long step`);
+    const hasArrivedWithFirst = loop.callback === firstLongStep;
+    assert.ok(!isTimerDue || hasArrivedWithFirst, `seed ${seed}: no timer ran after a long step`);
     if (ms >= 50) {
+      firstLongStep ??= loop.callback;
       isTimerDue = true;
       loop.after(1, () => (isTimerDue = false));
     }
@@ -254,4 +258,62 @@ test('a watch that has read ahead ends at once when its reader throws into it', 
     await changes.throw!(new Error('enough'));
   };
   await expect(loop.runUntil(program())).rejects.toThrow('enough');
+});
+
+test.each<[string, (kv: KvClient, cancel: AbortController) => unknown]>([
+  ['close', (kv) => kv.close()],
+  ['its signal', (_, cancel) => cancel.abort()],
+])('a watch that ends by %s right after a write still gets the event of that write', async (_, end) => {
+  for (const workMs of [0, 100]) {
+    const { kv } = await openStore();
+    const cancel = new AbortController();
+    const program = async () => {
+      const event = kv.watch('key', { signal: cancel.signal }).next();
+      await kv.put('other', '');
+      loop.work(workMs);
+      await kv.put('key', 'value');
+      await end(kv, cancel);
+      return event;
+    };
+    expect(await loop.runUntil(program())).toMatchObject({ value: { key: 'key' } });
+  }
+});
+
+test('loops that increment one key share their writes, also in a busy program', async () => {
+  const { kv } = await openStore();
+  const count = async () => {
+    await kv.get('counter');
+    loop.work(100);
+    await Promise.all(
+      times(20, async () => {
+        for (let i = 0; i < 10; i++) await kv.increment('counter');
+      }),
+    );
+    return kv.get('counter');
+  };
+  expect(await loop.runUntil(count())).toMatchObject({ value: '200', version: 10 });
+});
+
+test("the stack of a call's error names the function that has awaited it", async () => {
+  const { kv } = await openStore();
+  async function saveInvoice() {
+    await kv.lock('lock', async () => {
+      await loop.io();
+      throw new Error('failed');
+    });
+  }
+  await expect(loop.runUntil(saveInvoice())).rejects.toMatchObject({ stack: expect.stringContaining('saveInvoice') });
+});
+
+test('a busy reader that stays within the listing of a watch opens no stream of changes', async () => {
+  const { kv, node } = await openStore();
+  const program = async () => {
+    await Promise.all([kv.put('item/1', ''), kv.put('item/2', '')]);
+    const items = kv.watch('item/', { prefix: true, initial: true });
+    await items.next();
+    loop.work(100);
+    await items.next();
+  };
+  await loop.runUntil(program());
+  expect(node.index.size).toBe(0);
 });

@@ -323,6 +323,7 @@ export class KvClient implements api.FullKv {
       (signal) => scan(this.#backend, rangeOf(keys), { signal }),
       (listing, signal) => stateAndChanges(this.#backend, keys, listing, signal),
       itemsOf,
+      { beginsWithListing: true },
     );
   }
 

@@ -31,14 +31,14 @@ interface Read<Batch> {
   readonly bytes: number;
 }
 
-/** Iterates over the batches of a watch. Await `turn` before each event, and before the watch's error or end. */
+/** Iterates over the batches of a watch. Call `turn` before each event, and before the watch's error. */
 export class WatchTurns<Batch extends EventBatch> implements AsyncIterableIterator<Batch> {
   readonly #results: ResultQueue;
   readonly #unread = new Fifo<Read<Batch>>();
   #unreadBytes = 0;
   /** Undefined before `over`, and once the source has ended or failed. */
   #source: AsyncIterator<Batch> | undefined;
-  /** The read of the source that has no answer yet. */
+  /** The read ahead that has no answer yet. */
   #reading: Promise<void> | undefined;
   /** Whether an event of this watch is in the queue while that is held up. */
   #isHeldUp = false;
@@ -49,8 +49,15 @@ export class WatchTurns<Batch extends EventBatch> implements AsyncIterableIterat
   /** When the reader got its last event. Undefined if the watch has had no backlog since. */
   #releasedAt: Time | undefined;
 
-  constructor(results: ResultQueue) {
+  /**
+   * False while the reader is within the listing that a watch with `initial` begins with. A read ahead would open the
+   * stream of changes, which keeps the process alive although the reader may never ask for a change.
+   */
+  #isFollowing: boolean;
+
+  constructor(results: ResultQueue, beginsWithListing: boolean) {
     this.#results = results;
+    this.#isFollowing = !beginsWithListing;
   }
 
   over(source: AsyncIterable<Batch>): this {
@@ -62,14 +69,26 @@ export class WatchTurns<Batch extends EventBatch> implements AsyncIterableIterat
     return this;
   }
 
-  async next(): Promise<IteratorResult<Batch>> {
-    if (this.#unread.length === 0) {
-      this.#readerMs = 0;
-      this.#releasedAt = undefined;
-      this.#reading ??= this.#read();
-      await this.#reading;
-    }
-    const { outcome, arrival, bytes } = this.#unread.shift()!;
+  next(): Promise<IteratorResult<Batch>> {
+    const hasHadBatch = this.#arrival !== undefined;
+    if (hasHadBatch) this.#isFollowing = true;
+    const unread = this.#unread.shift();
+    if (unread) return this.#take(unread);
+    this.#readerMs = 0;
+    this.#releasedAt = undefined;
+    if (this.#reading) return this.#reading.then(() => this.#take(this.#unread.shift()!));
+    // This read is not made through `#unread`, so that an event which need not wait is not delayed either.
+    return this.#source!.next().then(
+      (result) => {
+        this.#arrival = this.#results.currentArrival();
+        if (result.done) this.#source = undefined;
+        return result;
+      },
+      (error: unknown) => this.#take(this.#readOf({ error })),
+    );
+  }
+
+  async #take({ outcome, arrival, bytes }: Read<Batch>): Promise<IteratorResult<Batch>> {
     this.#unreadBytes -= bytes;
     this.#arrival = Math.max(this.#arrival ?? arrival, arrival);
     if ('error' in outcome) throw outcome.error;
@@ -84,16 +103,20 @@ export class WatchTurns<Batch extends EventBatch> implements AsyncIterableIterat
     return { done: true, value: undefined };
   }
 
-  /** Resolves when the next event may reach the reader. */
-  async turn(): Promise<void> {
-    if (this.#releasedAt !== undefined) this.#readerMs += realTime.now() - this.#releasedAt;
+  /** Undefined if the next event may reach the reader at once, and otherwise a promise that resolves when it may. */
+  turn(): Promise<void> | undefined {
+    const now = realTime.now();
+    this.#readerMs += now - (this.#releasedAt ?? now);
     if (this.#readerMs >= limits.readerMs) {
       this.#readerMs = 0;
       this.#arrival = this.#results.currentArrival();
     }
-    await this.#results.turn(this.#arrival, this.#onHeldUp);
-    this.#isHeldUp = false;
-    this.#releasedAt = realTime.now();
+    this.#releasedAt = now;
+    if (this.#results.tryToPass()) return undefined;
+    return this.#results.turn(this.#arrival, this.#onHeldUp).then(() => {
+      this.#isHeldUp = false;
+      this.#releasedAt = realTime.now();
+    });
   }
 
   readonly #onHeldUp = (): void => {
@@ -103,24 +126,25 @@ export class WatchTurns<Batch extends EventBatch> implements AsyncIterableIterat
 
   #readAhead(): void {
     const hasRoom = this.#unreadBytes < limits.aheadBytes;
-    if (this.#isHeldUp && this.#source && hasRoom) this.#reading ??= this.#read();
-  }
-
-  #read(): Promise<void> {
-    return this.#source!.next().then(
-      (outcome) => this.#arrived(outcome),
-      (error: unknown) => this.#arrived({ error }),
+    if (!this.#isHeldUp || !this.#source || !hasRoom || this.#reading || !this.#isFollowing) return;
+    this.#reading = this.#source.next().then(
+      (result) => this.#keep(result),
+      (error: unknown) => this.#keep({ error }),
     );
   }
 
-  #arrived(outcome: Read<Batch>['outcome']): void {
-    const batch = 'error' in outcome || outcome.done ? undefined : outcome.value;
-    const bytes = batch && this.#isHeldUp ? sizeOf(batch) : 0;
-    this.#unread.push({ outcome, arrival: this.#results.currentArrival(), bytes });
-    this.#unreadBytes += bytes;
+  #keep(outcome: Read<Batch>['outcome']): void {
+    this.#unread.push(this.#readOf(outcome));
     this.#reading = undefined;
-    if (!batch) this.#source = undefined;
     this.#readAhead();
+  }
+
+  #readOf(outcome: Read<Batch>['outcome']): Read<Batch> {
+    const batch = 'error' in outcome || outcome.done ? undefined : outcome.value;
+    const bytes = batch ? sizeOf(batch) : 0;
+    this.#unreadBytes += bytes;
+    if (!batch) this.#source = undefined;
+    return { outcome, arrival: this.#results.currentArrival(), bytes };
   }
 }
 

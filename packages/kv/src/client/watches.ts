@@ -33,6 +33,7 @@ export class Watches {
     begin: (signal: AbortSignal) => Promise<Listing>,
     source: (listing: Listing, signal: AbortSignal) => AsyncIterable<Batch>,
     itemsOf: (batch: Batch) => Iterable<T>,
+    { beginsWithListing = false } = {},
   ): AsyncIterableIterator<T> {
     const [closing, controller] = [this.#closing, new AbortController()];
     const { signal } = controller;
@@ -57,19 +58,23 @@ export class Watches {
         endWait();
       };
       follow({ abort }, signal);
-      const turns = results && new WatchTurns<Batch>(results);
+      const turns = results && new WatchTurns<Batch>(results, beginsWithListing);
       try {
         const batches = source(await start, signal);
         for await (const batch of turns?.over(batches) ?? batches) {
           for (const item of itemsOf(batch)) {
-            if (turns && !isAborted) await turns.turn();
             if (isAborted) break;
+            // An event that waits is delivered even if the watch ends meanwhile, as it would have been without the wait.
+            const turn = turns?.turn();
+            if (turn) await turn;
             yield item;
           }
         }
       } catch (error) {
-        if (turns && !isAborted) await turns.turn();
-        if (!isAborted) throw error;
+        if (!isAborted) {
+          await turns?.turn();
+          throw error;
+        }
       } finally {
         // Unless the signal has fired already, this unregisters the watch, and ends a read that it has begun ahead.
         controller.abort('ended');
@@ -77,7 +82,7 @@ export class Watches {
       if (signal.reason !== closing.reason) return;
       // A task that reads this watch goes on as if it had seen all that it was waiting for.
       callFailed(closing.reason);
-      if (results) await results.turn();
+      if (results && !results.tryToPass()) await results.turn();
       if ((closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
     })();
     // Make `return` abort the watch first. A generator's own `return` would wait until the next item arrives.

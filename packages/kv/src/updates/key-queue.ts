@@ -1,6 +1,7 @@
 // The calls that wait to change one key. They take one step at a time, together as far as they can share a write: read
 // the key, write it on the condition that it is unchanged, and after a conflict write again. Calls that arrive
 // meanwhile join the next step.
+import { afterCallback } from '@synod/kernel/internal/real-time';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { TtlLeases } from './ttl-leases.js';
@@ -58,8 +59,11 @@ export class KeyQueue {
   constructor(store: UpdatedStore, key: Buffer) {
     this.#store = store;
     this.key = key;
-    // Start in a microtask, so that calls which are made in the same tick share the first request.
-    void Promise.resolve().then(() => this.#run());
+    // Start in a microtask, so that calls which are made in the same tick share the first request. While results wait,
+    // their callers make such calls some microtasks apart.
+    const start = (): void => void this.#run();
+    if (store.clock.results?.hasWaiting) afterCallback(start);
+    else void Promise.resolve().then(start);
   }
 
   add(update: Update): Promise<unknown> {
