@@ -1,6 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { SynodError, type KeyRange, type Storage } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
 import { storeErrors } from './error-fields.js';
@@ -10,6 +10,7 @@ import { readMended, type Mended } from './mending.js';
 import { readIdentity, replay } from './recovery.js';
 import { copyStore, stampOfStore } from './store-copy.js';
 import { Table } from './table.js';
+import { makeTemporaryDirectory } from './temporary-directory.js';
 
 const mostAttempts = 5;
 
@@ -44,7 +45,7 @@ export class Inspection {
 
   static async #openCopy(directory: string, temporary: string): Promise<Inspection> {
     await requireStore(directory);
-    const copy = await mkdtemp(join(temporary, 'synod-inspection-'));
+    const copy = makeTemporaryDirectory('synod-inspection-', temporary);
     try {
       await copyStore(directory, copy);
       const database = await openDatabase(copy, false);

@@ -1,8 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
 import { SynodError } from '@synod/kernel';
 import type { Place } from '@synod/lab/internal/cluster';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
 import { notifyLauncher } from '../shell/launch/launched.js';
 import type { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
@@ -26,7 +25,7 @@ export async function withServers<Servers extends { stop(): Promise<void> }>(
   const interrupted = untilSignal();
   try {
     screen.progress('starting servers …');
-    const directory = data ?? (await mkdtemp(join(tmpdir(), 'synod-')));
+    const directory = data ?? makeTemporaryDirectory('synod-');
     if (data === undefined) notifyLauncher({ temporary: directory });
     const clean = async () => {
       if (data === undefined) await rm(directory, { recursive: true, force: true });

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, rmdirSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { raiseSignal } from '../own-signal.js';
+import { mkdirSync, rmdirSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { removeSync } from '@synod/storage/internal/portable-files';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
+import { raiseSignal } from '../own-signal.js';
 
 /**
  * Registers a synchronous step that takes back a change to the disk. Make the change synchronously too, so that no signal is
@@ -52,7 +52,7 @@ export function makeDirectory(path: string, undo: Undo): void {
 /** Passes `use` a new directory that only its owner can read, and removes it afterwards, also at a signal. */
 export function withTemporaryDirectory<T>(use: (directory: string) => Promise<T>): Promise<T> {
   return undoOnFailure(async (undo) => {
-    const directory = mkdtempSync(join(tmpdir(), 'synod-'));
+    const directory = makeTemporaryDirectory('synod-');
     undo(() => remove(directory));
     const result = await use(directory);
     remove(directory);

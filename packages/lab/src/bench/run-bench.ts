@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir, availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { SynodError } from '@synod/kernel';
 import { ensureWritable } from '@synod/server/writable';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
 import { benchReport, type BenchReport, type Stretch } from './bench-report.js';
 import type { LoadResult } from './load.js';
 import { isInMemory, machineFacts } from './machine-facts.js';
@@ -36,7 +36,7 @@ export interface BenchRun {
 export async function runBench(run: BenchRun): Promise<BenchReport> {
   const { plan } = run;
   if (plan.data !== undefined) await ensureWritable('--data', plan.data);
-  const directory = await mkdtemp(join(plan.data ?? tmpdir(), 'synod-bench-'));
+  const directory = makeTemporaryDirectory('synod-bench-', plan.data);
   try {
     return await runIn(directory, run);
   } finally {

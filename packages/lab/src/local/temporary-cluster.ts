@@ -1,7 +1,7 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePorts, readCluster, writeCluster } from '@synod/cluster';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
 import { ledgerProcesses, LocalCluster, type LocalClusterOptions } from './local-cluster.js';
 import type { LocalServers } from './local-servers.js';
 
@@ -37,7 +37,7 @@ export interface TemporaryCluster {
 
 /** Creates a temporary directory with the configuration for servers S1 to S`count`. */
 export async function temporaryFolder(count: number, ledger: TemporaryLedger): Promise<TemporaryFolder> {
-  const directory = await mkdtemp(join(tmpdir(), 'synod-cluster-'));
+  const directory = makeTemporaryDirectory('synod-cluster-');
   const servers = (await freePorts(count)).map((port, i) => ({ id: `S${i + 1}`, address: `127.0.0.1:${port}` }));
   const cluster = readCluster(JSON.stringify({ cluster: 'temporary', servers, ledger }), { file: 'temporary cluster' });
   const configFile = join(directory, 'cluster.yaml');

@@ -1,9 +1,9 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkCluster, freePorts, writeCluster } from '@synod/cluster';
 import type { NodeId } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
 import { LocalRegisters, registerProcesses, type LocalRegistersOptions } from '../local/local-registers.js';
 import type { BeforeStart } from '../local/temporary-cluster.js';
 
@@ -43,7 +43,7 @@ export async function temporaryRegisters(options: TemporaryRegistersOptions): Pr
     { cluster: 'record', servers, registers: [...registers, ...more] },
     `${options.servers} servers`,
   );
-  const directory = await mkdtemp(join(tmpdir(), 'synod-record-'));
+  const directory = makeTemporaryDirectory('synod-record-');
   const remove = () => rm(directory, { recursive: true, force: true, maxRetries: 5 });
   try {
     const configFile = join(directory, 'cluster.yaml');

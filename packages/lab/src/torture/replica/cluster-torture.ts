@@ -1,10 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
 import { freePorts } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { failpointNames } from '@synod/server';
 import { emptied } from '@synod/server/writable';
+import { makeTemporaryDirectory } from '@synod/storage/internal/temporary-directory';
 import { Recorder } from '../../record/recorder.js';
 import { settleAll } from '../../settle-all.js';
 import {
@@ -66,7 +65,7 @@ export function onReplicas<Local extends LocalReplicas>(
     output: 'history',
     failpoints: failpointNames(commonMessages),
     async start({ options }) {
-      const directory = await mkdtemp(join(tmpdir(), `synod-${application.system}-`));
+      const directory = makeTemporaryDirectory(`synod-${application.system}-`);
       const hosts = new Hosts();
       const founders = await hosts.founders(options.servers);
       const spare = (): Local => application.servers(directory, founders, options);
