@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
 import { isByOtherOwner, type SharedDirectory, type Unlock } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../common/clock.js';
@@ -112,7 +113,10 @@ export class Ownership {
     logRefusals(server.node);
     const { replica } = server.node;
     const pid = String(process.pid);
-    replica.log('info', 'store-shared', `the process ${pid} runs the store for all that share it`, { owner: pid });
+    // The process id alone does not tell containers apart, because each has a process 1.
+    const host = hostname();
+    const message = `the process ${pid} on ${host} runs the store for all that share it`;
+    replica.log('info', 'store-shared', message, { owner: pid, host });
     void replica.ended.then((error) => {
       if (!this.#isClosed) this.#change = this.#serverEnded(error);
     });

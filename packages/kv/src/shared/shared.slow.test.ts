@@ -3,6 +3,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -10,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -44,6 +45,13 @@ async function open(options: object = {}): Promise<FullKv> {
   opened.push(kv);
   return kv;
 }
+
+test("the log names the owner's process and its host", async () => {
+  const kv = await open();
+  await kv.close();
+  const log = readFileSync(join(dataDirectory, 'server.log'), 'utf8');
+  expect(log).toContain(`the process ${process.pid} on ${hostname()} runs the store`);
+});
 
 test('a worker uses gRPC only while the owner has no socket for frames', async () => {
   const owner = await open();
