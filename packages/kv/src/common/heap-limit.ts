@@ -22,6 +22,11 @@ export function largestStoreBytes(heapBytes: number): number {
   return inWholeMiB((heapBytes - reservedBytes) / heapPerCountedByte);
 }
 
+/** The smallest heap that holds a store. It is the inverse of `largestStoreBytes`. */
+export function heapForStore(storeBytes: number): number {
+  return reservedBytes + heapPerCountedByte * Math.ceil(storeBytes / MiB) * MiB;
+}
+
 /** Half of `largestStoreBytes`, which leaves room in the heap for the garbage that rewriting the store makes. */
 export function comfortableStoreBytes(heapBytes: number): number {
   return inWholeMiB((heapBytes - reservedBytes) / heapPerCountedByte / 2);

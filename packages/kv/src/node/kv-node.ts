@@ -20,7 +20,8 @@ import { backlogRoomFor } from './backlog-room.js';
 import { comfortableStoreBytes } from '../common/heap-limit.js';
 import { Increments } from './increments.js';
 import { OffHeap } from './off-heap.js';
-import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
+import { adviceToGrow } from './memory-advice.js';
+import { quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
 import { bindImportedRecords, unmarkedRecordLeasesOf } from './record-leases.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { writeWarning } from './write-warning.js';
@@ -133,7 +134,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   /** How to get more room, if a small heap has lowered the quota. */
   get heapAdvice(): string | undefined {
     if (!this.quota.isLowered) return undefined;
-    return `${whyLowered(this.quota, this.#options.id)}: delete keys and compact, or give that server ${largerHeap}`;
+    const advice = adviceToGrow(this.quota, this.quota.bytes);
+    return `${whyLowered(this.quota, this.#options.id)}: delete keys and compact, or ${advice}`;
   }
 
   attach(replica: Replica<Command, Result>): void {

@@ -31,8 +31,6 @@ export interface Quota {
   readonly capacityBytes: number;
 }
 
-export const largerHeap = "a larger heap (Node's --max-old-space-size)";
-
 export function quotaOf({ quotaBytes, heapBytes = Infinity, memoryBytes = Infinity }: QuotaOptions): Quota {
   const capacityBytes = largestStoreBytes(heapBytes);
   // A small container makes the server keep less history. It does not lower the quota, because the server cannot know
