@@ -6,6 +6,8 @@ x-instance: &instance
   build: { context: .., dockerfile: deploy/Dockerfile }
   init: true
   read_only: true
+  # The root is read-only, and `synod backup --data`, `verify` and `recover` need a place on disk to copy the store.
+  environment: { TMPDIR: /var/lib/synod }
   restart: unless-stopped
   # A stop waits up to 20 seconds to hand over the vote, and some more for calls and the store.
   stop_grace_period: 45s

@@ -101,6 +101,10 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
+            # The root is read-only, and `synod backup --data`, `verify` and `recover` need a place on disk to copy the
+            # store. With an emptyDir for that, `kubectl drain` would refuse the pod.
+            - name: TMPDIR
+              value: /var/lib/synod
           ports:
             - { name: grpc, containerPort: 7001 }
             - { name: client, containerPort: 2379 }

@@ -55,6 +55,30 @@ test('systemd does not restart a server that needs an operator', () => {
   expect(setting('RestartPreventExitStatus').map(Number)).toEqual([configuration, dataDirectory, diskLost]);
 });
 
+test('systemd restarts a server that has exited with 0, as it does after SIGHUP', () => {
+  expect(setting('Restart')).toEqual(['always']);
+});
+
+test("the manual's restore first gives the unit's user the data directory and the backup", () => {
+  const [, steps] = /```sh\n([^`]*runuser[^`]*)```/.exec(read('docs/operating/backups.md'));
+  const [makeDirectory, copyBackup, restore] = steps.replaceAll(/ \\\n +/g, ' ').split('\n');
+  const [user] = setting('User');
+  const data = `/var/lib/${setting('StateDirectory')[0].replace('%i', 'S1')}`;
+  const backup = copyBackup.split(' ').at(-1);
+  expect(makeDirectory).toMatch(new RegExp(`^install -d -o ${user} .* ${data}$`));
+  expect(copyBackup).toMatch(new RegExp(`^install -o ${user} `));
+  expect(restore).toMatch(new RegExp(`^runuser -u ${user} -- synod restore ${backup} .* --data ${data} `));
+});
+
+test.each(['kubernetes.yaml', 'kubernetes-kv.yaml'])('the pods of %s have TMPDIR on their writable volume', (file) => {
+  const documents = parseAllDocuments(read(`deploy/${file}`)).map((document) => document.toJS());
+  const { spec } = documents.find(({ kind }) => kind === 'StatefulSet');
+  const [{ env, volumeMounts }] = spec.template.spec.containers;
+  const [claim] = spec.volumeClaimTemplates;
+  const temporary = env.find(({ name }) => name === 'TMPDIR');
+  expect(volumeMounts).toContainEqual({ name: claim.metadata.name, mountPath: temporary?.value });
+});
+
 test('the configured servers are the pods, at the names that the service gives them', () => {
   const { name, namespace } = Service.metadata;
   const addressOf = (id) => `${id}.${name}.${namespace}.svc:${portOf('grpc')}`;
@@ -201,6 +225,10 @@ describe('the key-value store', () => {
     expect([address, discover]).toEqual([`${name}:7001`, services.map(([other]) => `${other}:7001`).join()]);
     expect(service.volumes).toEqual([`${name}:${dirname(data)}`]);
     expect(service.healthcheck.test.at(-1)).toContain(`:${admin.split(':')[1]}/readyz`);
+  });
+
+  test.each(services)('the compose service %s has TMPDIR on its writable volume', (name, service) => {
+    expect(service.volumes).toContain(`${name}:${service.environment?.TMPDIR}`);
   });
 
   test.each([
