@@ -20,6 +20,7 @@ export default {
         'tools/checks/report-loads.mjs',
         'e2e/month/service.mjs',
         'e2e/proxies/workload.mjs',
+        'e2e/guests/workloads.mjs',
         'tools/versus/{main,counter-worker,kv-bystander,replica-member}.mjs',
         'tools/compatibility/{servers,make-stores,print-commands}.mjs',
       ],

@@ -12,7 +12,7 @@ export const tiers = {
   ci: ['slow', 'compatibility', 'e2e', 'readme', 'ports'],
   long: `large processes torture tooling mutants disks benchmarks browser releases fresh-clone install publish
     toolchains next newest-node long-runs month network deployments kubernetes programs proxies pm2 dashboard
-    wine workflow`.split(/\s+/),
+    wine guests workflow`.split(/\s+/),
   search: ['seeds'],
 };
 
