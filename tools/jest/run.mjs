@@ -28,6 +28,8 @@ const options = [...roots, ...jestArguments(process.cwd())];
 if (['slow', 'processes'].includes(suite)) options.push('--maxWorkers=3');
 // These run beside `slow`, which takes longer than all of them together.
 if (['compatibility', 'e2e'].includes(suite)) options.push('--maxWorkers=2');
+// A guest has only one processor, so two can run side by side.
+if (suite === 'guests') options.push('--maxWorkers=2');
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {
