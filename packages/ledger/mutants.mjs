@@ -13,6 +13,7 @@ const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
 const orders = 'src/orders.slow.test.ts';
+const smallOrders = 'src/small-orders.slow.test.ts';
 const pending = 'src/pending.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
@@ -846,7 +847,8 @@ const inPaxos = ofPaxos.map((mutant) => ({ ...mutant, file: `../paxos/${mutant.f
 /** The same mistake again, to show that the exhaustive search over orders finds it by itself. */
 function byEveryOrder(list, name, test) {
   const mutant = list.find((each) => each.name === name);
-  return { ...mutant, name: `${name}, in every order`, killedBy: { file: orders, test } };
+  const file = test === 'three ballots of two rivals' ? smallOrders : orders;
+  return { ...mutant, name: `${name}, in every order`, killedBy: { file, test } };
 }
 
 export const mutants = [

@@ -8,7 +8,8 @@ const attempt = 'src/proposer/attempt.test.ts';
 const bounded = 'src/bounded.slow.test.ts';
 const consensus = 'src/consensus.test.ts';
 const localLog = 'src/log/local-log.test.ts';
-const multiWalk = { file: 'src/multi/orders.slow.test.ts', test: 'in a few seeds' };
+const multiOrders = 'src/multi/orders.slow.test.ts';
+const multiWalk = { file: multiOrders, test: 'in a few seeds' };
 const paper = 'src/paxos-made-simple.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const slowLinks = 'src/slow-links.slow.test.ts';
@@ -37,6 +38,71 @@ export const mutants = [
     find: '    this.accepted = accepted && { ballot: accepted, block: this.block(head.height + 1) };\n',
     replace: '',
     killedBy: multiWalk,
+  },
+  {
+    name: 'votes that are compared by their rounds alone',
+    rule: 'P2c',
+    file: 'src/multi/election.ts',
+    find: 'compareBallots(accepted.ballot, inherited.ballot) > 0',
+    replace: 'accepted.ballot.round > inherited.ballot.round',
+    killedBy: { file: multiOrders, test: 'two votes of one round' },
+  },
+  {
+    name: "a learner that confirms a leader's read",
+    rule: 'a majority of the voters confirms a read',
+    file: 'src/multi/leader-reads.ts',
+    find: 'isMajority(leadership.config.members, (id) => leadership.confirmedBy(id) >= heartbeat)',
+    replace:
+      "leadership.config.members.filter(({ id }) => leadership.confirmedBy(id) >= heartbeat).length > leadership.config.members.filter(({ role }) => role === 'voter').length / 2",
+    killedBy: { file: multiOrders, test: 'a read at a deposed leader' },
+  },
+  {
+    name: 'a vote for an earlier block that counts for the next',
+    rule: 'a majority has voted for each committed block',
+    file: 'src/multi/leader.ts',
+    find: 'height !== proposal?.block.height ||',
+    replace: '!proposal || height > proposal.block.height ||',
+    killedBy: { file: 'src/multi/small-orders.slow.test.ts', test: 'with two rivals' },
+  },
+  {
+    name: "a vote that is stored under its block's first ballot",
+    rule: 'a vote survives a restart',
+    file: 'src/multi/log.ts',
+    find: 'accepted: accepted?.ballot, applied',
+    replace: 'accepted: accepted?.block.ballot, applied',
+    killedBy: { file: multiOrders, test: 'a takeover with a crash' },
+  },
+  {
+    name: 'a read before the inherited block is committed',
+    rule: 'a sync covers all that was committed before it',
+    file: 'src/multi/leader-reads.ts',
+    find: 'if (head.height < inheritedHeight) return;',
+    replace: '',
+    killedBy: { file: multiOrders, test: "a new leader's read" },
+  },
+  {
+    name: 'a relayed sync that shares one in flight',
+    rule: 'a sync covers all that was committed before it',
+    file: 'src/multi/requests.ts',
+    find: 'height });\n    this.#syncs.push({ id: this.#lastId + 1,',
+    replace: 'height });\n    this.#syncs.push({ id: this.#lastId,',
+    killedBy: { file: multiOrders, test: 'reads through a relay' },
+  },
+  {
+    name: 'an installed snapshot that keeps the old watermarks',
+    rule: 'heads at one height agree',
+    file: 'src/multi/log.ts',
+    find: 'this.head = head;\n    this.accepted = undefined;',
+    replace: 'this.head = { ...head, watermarks: this.head.watermarks };\n    this.accepted = undefined;',
+    killedBy: { file: multiOrders, test: 'a snapshot that a candidate installs' },
+  },
+  {
+    name: 'a candidacy that outlasts a change of members',
+    rule: 'an election counts the members of its own height',
+    file: 'src/multi/election.ts',
+    find: '(this.leader ?? this.#candidacy)?.config;',
+    replace: 'this.leader?.config;',
+    killedBy: { file: multiOrders, test: 'a demotion beside a rival' },
   },
   {
     name: 'a batch whose data is not checked',

@@ -16,6 +16,7 @@ const layouts = 'src/layout/layouts.slow.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const machine = 'src/machine.test.ts';
 const orders = 'src/orders.slow.test.ts';
+const smallOrders = 'src/small-orders.slow.test.ts';
 const replacement = 'src/replacement.slow.test.ts';
 const returningDisk = 'src/returning-disk.slow.test.ts';
 const scenarios = 'src/scenarios.test.ts';
@@ -33,7 +34,8 @@ function alsoKilledBy(name, suffix, killedBy) {
 
 const bySearch = (name, test) => alsoKilledBy(name, 'in the search', { file: diskSearch, test });
 const byLongSearch = (name, test) => alsoKilledBy(name, 'in the search', { file: longDiskSearch, test });
-const byEveryOrder = (name) => alsoKilledBy(name, 'in every order', { file: orders, test: 'three reads and a crash' });
+const byEveryOrder = (name) =>
+  alsoKilledBy(name, 'in every order', { file: smallOrders, test: 'three reads and a crash' });
 const byFreeOperator = (name) => alsoKilledBy(name, 'under a free operator', { file: freeOperator, test: '(large)' });
 const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simulation, test });
 
@@ -70,6 +72,14 @@ const directed = [
     replace: 'if (highest && !highest) this.impose',
     // About one schedule in a hundred finds it with five nodes, and fewer with three. The seed 230 is one.
     killedBy: { file: simulation, test: 'whole schedules on five nodes' },
+  },
+  {
+    name: 'a write-back left out when most replies agree',
+    rule: 'Never skip the write-back for any other reason',
+    file: 'src/coordinator/round.ts',
+    find: 'this.#agreeing === this.#replies',
+    replace: 'this.#agreeing > this.#replies / 2',
+    killedBy: { file: orders, test: 'of 5 replicas through deletes and a new disk in a few seeds' },
   },
   {
     name: 'a write-back left out when this node itself holds the value',

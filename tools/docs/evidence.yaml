@@ -233,7 +233,7 @@
       name: 'are copied from a majority of the old set'
     - file: packages/register/src/layout/layouts.slow.test.ts
       name: 'goes to one of two commands'
-    - file: packages/register/src/orders.slow.test.ts
+    - file: packages/register/src/small-orders.slow.test.ts
       name: 'with two writes, three reads and a crash'
     - file: packages/register/src/free-operator.slow.test.ts
       name: 'acknowledged values are read, layouts agree and the cluster serves again'

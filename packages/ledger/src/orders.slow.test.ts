@@ -1,84 +1,40 @@
 // Every order of messages within small bounds, and random orders within large ones. docs/internals/testing.md says what the
 // bounds leave out, and test/order-model.ts what is checked.
 import { describe, expect, test } from '@jest/globals';
-import { loadWithOpenFields } from '../../../tools/mutants/open-fields.mjs';
-import { ExhaustiveSearch, fixedLinks } from '../../simulator/test/order-search/exhaustive-search.js';
-import type { Delivery } from '../../simulator/test/order-search/model.js';
 import { randomWalks } from '../../simulator/test/order-search/random-walk.js';
-import { StateGraph } from '../../simulator/test/order-search/state-graph.js';
-import { bankModel, payer, type BankHistory, type BankModel } from '../test/order-model.js';
+import { bankModel, payer } from '../test/order-model.js';
+import { search, winnersIn, type Bounds } from '../test/searches.js';
 import { ledgerMachine } from './machine.js';
-import type { LedgerProtocol } from './protocol.js';
-
-const open = (await loadWithOpenFields(new URL('machine.ts', import.meta.url))) as {
-  ledgerMachine: typeof ledgerMachine;
-};
-
-interface Bounds {
-  /** The most ballots for the first block. */
-  readonly ballots: number;
-  readonly crashes: number;
-  /** The messages that may arrive from peers, besides those of the two phases. A `refusal` is a nack without blocks. */
-  readonly alsoArriving: readonly ('refusal' | 'nack' | 'commit')[];
-  readonly mostStates: number;
-}
 
 const longestMs = 1_800_000;
-/** The clocks stand still, so these waits end at once, and all others never. */
-const noWaits = { gatherMs: 0, roundTimeoutMs: 0, turnMs: 0, backoffMs: 0 };
-/** `Effects` holds the output of the last step. The others only time waits, resends and fetches. */
-const ignoredClasses = [
-  'Effects',
-  'PeerResponsiveness',
-  'RoundTimeout',
-  'ProposerBackoff',
-  'Transits',
-  'PageTimeout',
-  'CatchUp',
-];
-/** Both are short of money, and so lead rounds. The first block gives S1 enough if it holds the log of S3. */
-const rivals = [payer('S1', 'short', ['15 to S3']), payer('S2', 'short', ['15 to S3'])];
-
-function firstBlockModel(define: typeof ledgerMachine, { alsoArriving }: Bounds): BankModel {
-  const arriving: readonly string[] = ['prepare', 'promise', 'accept', 'accepted', 'withdraw', ...alsoArriving];
-  const isLost = ({ server, from, message }: Delivery<LedgerProtocol>): boolean => {
-    if (message.height > 1) return true;
-    if (server === from) return false;
-    const isRefusal = message.type === 'nack' && message.blocks.length === 0;
-    return !arriving.includes(isRefusal ? 'refusal' : message.type);
-  };
-  const model = bankModel(define, rivals, noWaits);
-  return { ...model, startsLinked: false, delaysOwnMessages: false, longestWaitMs: 0, isLost };
-}
 
 describe('every order of messages commits one first block, and makes no money', () => {
   const searches: [string, Bounds][] = [
-    ['with three ballots of two rivals', { ballots: 3, crashes: 0, alsoArriving: ['refusal'], mostStates: 200_000 }],
-    ['with a crash among two rivals', { ballots: 2, crashes: 1, alsoArriving: [], mostStates: 200_000 }],
-    ['with two crashes (large)', { ballots: 2, crashes: 2, alsoArriving: ['commit'], mostStates: 3_000_000 }],
+    ['a crash among two rivals', { ballots: 2, crashes: 1, alsoArriving: [] }],
+    ['two crashes (large)', { ballots: 2, crashes: 2, alsoArriving: ['commit'] }],
+    ['a crash and three ballots (large)', { ballots: 3, crashes: 1, alsoArriving: ['refusal'] }],
     [
-      'with a crash and three ballots (large)',
-      { ballots: 3, crashes: 1, alsoArriving: ['refusal'], mostStates: 3_000_000 },
-    ],
-    [
-      'with servers that learn the block from each other (large)',
-      { ballots: 2, crashes: 1, alsoArriving: ['refusal', 'nack', 'commit'], mostStates: 3_000_000 },
+      'servers that learn the block from each other (large)',
+      { ballots: 2, crashes: 1, alsoArriving: ['refusal', 'nack', 'commit'] },
     ],
   ];
 
   test.each(searches)(
-    '%s',
-    (_, bounds) => {
-      const graph = new StateGraph(firstBlockModel(open.ledgerMachine, bounds), ignoredClasses);
-      const { histories } = new ExhaustiveSearch(graph, {
-        original: firstBlockModel(ledgerMachine, bounds),
-        budget: { ...fixedLinks, crash: bounds.crashes },
-        isBeyondBounds: ({ ballots }: BankHistory) => ballots.length > bounds.ballots,
-        mostStates: bounds.mostStates,
-      }).run();
-      const afterAllBallots = [...histories].filter(({ ballots }) => ballots.length === bounds.ballots);
-      const winners = afterAllBallots.flatMap(({ chain }) => chain[1]?.proposer ?? []);
-      expect(new Set(winners)).toEqual(new Set(['S1', 'S2']));
+    'with %s',
+    (name, bounds) => expect(winnersIn(search(name, bounds))).toEqual(new Set(['S1', 'S2'])),
+    longestMs,
+  );
+
+  test(
+    'with money that could be spent twice, by a proposer that leads again after its crash',
+    () => {
+      // S1 has 9 left, so it can make its first payment or its second, but not both. It leads for the second, and after
+      // a crash for the third, with a ballot above those that it had reserved. S2 is its rival.
+      const payers = [payer('S1', 'twice', ['6 to S2', '6 to S3', '5 to S3']), payer('S2', 'short', ['15 to S3'])];
+      const bounds = { ballots: 2, crashes: 1, alsoArriving: ['refusal'], payers } as const;
+      const histories = search('a payer that spends twice, crashes and leads again', bounds);
+      expect(histories.flatMap(({ chain }) => chain[1]?.transfers ?? [])).toContain('S1-twice-0');
+      expect(histories.map(({ ballots }) => ballots.join(' '))).toContain('(1, S1) (101, S1)');
     },
     longestMs,
   );

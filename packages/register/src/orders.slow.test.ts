@@ -1,10 +1,8 @@
 // Every order of messages within small bounds, and random orders within large ones. docs/internals/testing.md says what the
 // bounds leave out, and test/order-model.ts what is checked.
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { loadWithOpenFields } from '../../../tools/mutants/open-fields.mjs';
 import {
   ExhaustiveSearch,
-  fixedLinks,
   type Budget,
   type SearchReport,
 } from '../../simulator/test/order-search/exhaustive-search.js';
@@ -12,17 +10,12 @@ import type { Client } from '../../simulator/test/order-search/model.js';
 import { randomWalks } from '../../simulator/test/order-search/random-walk.js';
 import { StateGraph } from '../../simulator/test/order-search/state-graph.js';
 import { clientAt, registerModel, type RegisterModel } from '../test/order-model.js';
+import { oneCrash, open, search, singleWriter } from '../test/searches.js';
 import { registerMachine } from './machine.js';
 import type { RegisterProtocol } from './protocol.js';
 
-const open = (await loadWithOpenFields(new URL('machine.ts', import.meta.url))) as {
-  registerMachine: typeof registerMachine;
-};
-
 const longestMs = 1_800_000;
-const oneCrash: Budget = { ...fixedLinks, timer: 0, crash: 1 };
-// S2 reads twice, so that an answer to its first read can arrive during the second, after a restart.
-const singleWriter = [clientAt('S1', 'write a', 'write b'), clientAt('S2', 'read', 'read'), clientAt('S3', 'read')];
+const readingWriter = [clientAt('S1', 'write a', 'read', 'delete', 'read'), clientAt('S2', 'read')];
 const twoWriters = [clientAt('S1', 'write a'), clientAt('S2', 'read', 'read'), clientAt('S3', 'write b')];
 const queuedCalls = [
   clientAt('S1', 'write a'),
@@ -32,23 +25,16 @@ const queuedCalls = [
 ];
 
 describe('every order of messages keeps a register linearizable', () => {
-  const searches: [string, string, Client<RegisterProtocol>[], Budget, number][] = [
-    ['with two writes, three reads and a crash', 'S1', singleWriter, oneCrash, 300_000],
-    ['with calls that wait for each other (large)', 'S1', queuedCalls, oneCrash, 3_000_000],
-    ['with two crashes (large)', 'S1', singleWriter, { ...oneCrash, crash: 2 }, 3_000_000],
-    ['with two writers (large)', 'any', twoWriters, oneCrash, 3_000_000],
+  const searches: [string, string, Client<RegisterProtocol>[], Budget, string][] = [
+    ['a writer that reads, deletes and crashes', 'S1', readingWriter, oneCrash, 'nothing a deleted'],
+    ['calls that wait for each other (large)', 'S1', queuedCalls, oneCrash, 'nothing a b'],
+    ['two crashes (large)', 'S1', singleWriter, { ...oneCrash, crash: 2 }, 'nothing a b'],
+    ['two writers (large)', 'any', twoWriters, oneCrash, 'nothing a b'],
   ];
 
   test.each(searches)(
-    '%s',
-    (_, writer, clients, budget, mostStates) => {
-      const graph = new StateGraph(registerModel(open.registerMachine, writer, clients));
-      const original = registerModel(registerMachine, writer, clients);
-      const { histories } = new ExhaustiveSearch(graph, { original, budget, mostStates }).run();
-      const finished = [...histories].filter((history) => history.open.length === 0);
-      const seen = finished.map(({ versions }) => versions.map(({ value }) => value).join(' '));
-      expect(seen).toContain('nothing a b');
-    },
+    'with %s',
+    (name, writer, clients, budget, seen) => expect(search(name, writer, clients, budget)).toContain(seen),
     longestMs,
   );
 });
@@ -134,3 +120,62 @@ describe('random orders of messages, timers, crashes and broken links keep a reg
     longestMs,
   );
 });
+
+describe.each([3, 5])('random orders keep the relations of %i replicas through deletes and a new disk', (count) => {
+  const servers = Array.from({ length: count }, (_, i) => `S${i + 1}`);
+  // The calls end early, so that no later write heals what the new disk has missed. That disk's server only reads.
+  const clients = [
+    clientAt('S1', 'write a', 'delete', 'write b', 'delete'),
+    clientAt('S2', 'write c', 'read', 'delete'),
+    ...servers.map((server) => clientAt(server, 'read', 'read', 'read')),
+  ];
+
+  test.each([
+    ['in a few seeds', 120],
+    ['in many seeds (large)', 3_000],
+  ])(
+    '%s',
+    (_, seeds) => {
+      const model = {
+        ...registerModel(registerMachine, 'any', clients, servers),
+        startsLinked: true,
+        losingDisks: ['S3'],
+      };
+      const weights = { 'new disk': 1, call: 30, timer: 10, 'link down': 2, 'blocked kind': 3, crash: 1 };
+      const histories = randomWalks(model, { seeds, steps: 130 * count, weights });
+      const refilled = histories.filter(({ holdings }) => holdings.replicas.some(({ refill }) => refill === 'done'));
+      expect(refilled.map(({ versions }) => versions.at(-1)!.value)).toContain('deleted');
+    },
+    longestMs,
+  );
+});
+
+test.each([
+  ['in a few seeds', 100],
+  ['in many seeds (large)', 3_000],
+])(
+  'random orders keep the relations of five replicas if a disk is refilled during a write, %s',
+  (_, seeds) => {
+    const servers = ['S1', 'S2', 'S3', 'S4', 'S5'];
+    const clients = [{ ...clientAt('S1', 'write a', 'write b'), name: 'writer' }, clientAt('S4', 'read', 'read')];
+    const model: RegisterModel = {
+      ...registerModel(registerMachine, 'S1', clients, servers),
+      startsLinked: true,
+      losingDisks: ['S2'],
+      // Only the writer and S2 hold the second write when S2 loses its disk.
+      opening(script) {
+        script.call('S1', 'writer');
+        script.settle(...servers);
+        script.call('S1', 'writer');
+        script.settle('S1', 'S2');
+        script.loseAll();
+        script.loseDisk('S2');
+      },
+    };
+    const weights = { call: 2, timer: 12, loss: 3, 'old message': 0, 'link down': 0, 'blocked kind': 1, crash: 0 };
+    const histories = randomWalks(model, { seeds, steps: 300, weights, blockedKind: 'write' });
+    const refilled = histories.filter(({ holdings }) => holdings.replicas.some(({ refill }) => refill === 'done'));
+    expect(refilled.map(({ versions }) => versions.at(-1)!.value)).toContain('b');
+  },
+  longestMs,
+);

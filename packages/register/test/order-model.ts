@@ -1,13 +1,15 @@
-// The registers, for the search over orders: three servers hold one key. Linearizability is checked with the tags as a witness,
+// The registers, for the search over orders: all servers hold one key. Linearizability is checked with the tags as a witness,
 // which needs far fewer states than a list of all calls would. If each value has a tag of its own, and no call has a lower tag
 // than one that ended before it began (nor a write the same tag), then the order of the tags is a linearization.
+// relations.ts has further checks.
 import assert from 'node:assert/strict';
-import type { Input, NodeId, Output } from '@synod/kernel';
-import type { Client, Model } from '../../simulator/test/order-search/model.js';
+import type { NodeId } from '@synod/kernel';
+import type { Client, DiskAge, Model, Observe } from '../../simulator/test/order-search/model.js';
 import type { registerMachine } from '../src/machine.js';
 import type { RegisterMessage } from '../src/messages.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../src/protocol.js';
-import { isLaterTag, type Tag } from '../src/timestamp.js';
+import { isLaterTag, tagOf, type Tag } from '../src/timestamp.js';
+import { holdingsAfter, noHoldings, type Fact, type Holdings } from './relations.js';
 
 /** A value, with the tag under which it was written or read. */
 interface Version {
@@ -23,28 +25,33 @@ interface OpenCall {
   readonly floor: Version;
 }
 
-export interface RegisterHistory {
+export interface RegisterHistory extends Calls {
+  readonly holdings: Holdings;
+}
+
+interface Calls {
   /** All versions that clients have seen, in the order of their tags. */
   readonly versions: readonly Version[];
   /** In the order of their ids. A write with an unknown outcome stays open. */
   readonly open: readonly OpenCall[];
 }
 
-type RegisterEvent =
+type CallEvent =
   | { readonly kind: 'call'; readonly id: number; readonly command: RegisterCommand }
   | { readonly kind: 'answer'; readonly id: number; readonly result: RegisterResult };
 
-export type RegisterModel = Model<RegisterProtocol, RegisterHistory, RegisterEvent>;
+export type RegisterModel = Model<RegisterProtocol, RegisterHistory, CallEvent | Fact>;
 
-const servers = ['S1', 'S2', 'S3'];
 const key = 'k';
 const unwritten = 'nothing';
+/** The value that a delete writes. Unlike the others, it may have several tags. */
+const deleted = 'deleted';
 
-/** A client with commands such as `read` and `write a`. No two writes may have the same value. */
+/** A client with commands such as `read`, `delete` and `write a`. No two writes may have the same value. */
 export function clientAt(server: NodeId, ...lines: string[]): Client<RegisterProtocol> {
   const commands = lines.map((line): RegisterCommand => {
     const [type, value = ''] = line.split(' ');
-    return type === 'read' ? { type, key } : { type: 'write', key, value: Buffer.from(value) };
+    return type === 'read' || type === 'delete' ? { type, key } : { type: 'write', key, value: Buffer.from(value) };
   });
   return { server, commands };
 }
@@ -54,6 +61,7 @@ export function registerModel(
   define: typeof registerMachine,
   writer: NodeId,
   clients: readonly Client<RegisterProtocol>[],
+  servers = ['S1', 'S2', 'S3'],
 ): RegisterModel {
   const replicaSet = { writer, replicas: servers };
   return {
@@ -62,26 +70,43 @@ export function registerModel(
     startsLinked: false,
     delaysOwnMessages: false,
     longestWaitMs: Infinity,
-    emptyHistory: { versions: [{ value: unwritten, tag: undefined }], open: [] },
-    define: (self, random) => define({ self, members: servers, replicaSetOf: () => replicaSet, random }),
-    observer: () => observe,
+    emptyHistory: { versions: [{ value: unwritten, tag: undefined }], open: [], holdings: noHoldings(servers) },
+    define: (self, random) =>
+      define({ self, members: servers, replicaSetOf: () => replicaSet, replicaSets: [replicaSet], random }),
+    observer: (server, _, disk) => observer(server, disk),
     judge,
     showMessage,
-    showCommand: (command) => (command.type === 'write' ? `write ${textOf(command.value)}` : 'read'),
+    showCommand: (command) => (command.type === 'write' ? `write ${textOf(command.value)}` : command.type),
   };
 }
 
-function observe(input: Input<RegisterProtocol>, { complete }: Output<RegisterProtocol>): RegisterEvent[] {
-  const answers = complete.map(({ id, result }): RegisterEvent => ({ kind: 'answer', id, result }));
-  if (input.kind !== 'invoke') return answers;
-  return [{ kind: 'call', id: input.id, command: input.command }, ...answers];
+function observer(server: NodeId, disk: DiskAge): Observe<RegisterProtocol, CallEvent | Fact> {
+  const atStart: Fact[] = disk === 'empty' ? [{ kind: 'new disk', server }] : [];
+  return (input, { persist, complete }) => {
+    const events: (CallEvent | Fact)[] = atStart.splice(0);
+    if (input.kind === 'invoke') events.push({ kind: 'call', id: input.id, command: input.command });
+    for (const { value } of persist) {
+      if (value?.kind === 'cell') events.push({ kind: 'stored', server, tag: tagOf(value) });
+      if (value?.kind === 'node') events.push({ kind: 'standing', server, standing: value.standing });
+    }
+    for (const { id, result } of complete) {
+      events.push({ kind: 'answer', id, result });
+      if ('tag' in result) events.push({ kind: 'answered', tag: result.tag });
+    }
+    return events;
+  };
 }
 
-function judge(history: RegisterHistory, event: RegisterEvent): RegisterHistory {
+function judge(history: RegisterHistory, event: CallEvent | Fact): RegisterHistory {
+  if (event.kind === 'call' || event.kind === 'answer') return { ...history, ...callsAfter(history, event) };
+  return { ...history, holdings: holdingsAfter(history.holdings, event) };
+}
+
+function callsAfter(history: Calls, event: CallEvent): Calls {
   const { versions, open } = history;
   if (event.kind === 'call') {
     const { id, command } = event;
-    const written = command.type === 'write' ? textOf(command.value) : undefined;
+    const written = command.type === 'write' ? textOf(command.value) : command.type === 'delete' ? deleted : undefined;
     const call = { id, written, floor: versions.at(-1)! };
     return { versions, open: [...open, call].sort((a, b) => a.id - b.id) };
   }
@@ -89,29 +114,33 @@ function judge(history: RegisterHistory, event: RegisterEvent): RegisterHistory 
   const call = open.find((each) => each.id === id)!;
   const stillOpen = open.filter((each) => each !== call);
   if (result.type === 'written') {
+    if (!isLaterTag(result.tag, call.floor.tag))
+      throw new Error(`${call.written} is ordered before ${call.floor.value}`);
     return { versions: versionsWith(history, { value: call.written!, tag: result.tag }), open: stillOpen };
   }
   if (result.type === 'value') {
-    const value = textOf(result.value);
+    const value = result.tag && !result.value ? deleted : textOf(result.value);
     if (isLaterTag(call.floor.tag, result.tag)) throw new Error(`a read returns ${value} after ${call.floor.value}`);
     return { versions: versionsWith(history, { value, tag: result.tag }), open: stillOpen };
   }
   assert.ok(result.type === 'error' && result.error.code === 'no_quorum', 'a call fails only for lack of a quorum');
   if (!result.error.definite) return history;
-  if (versions.some(({ value }) => value === call.written)) throw new Error('a write that was read has failed');
+  const wasRead = call.written !== deleted && versions.some(({ value }) => value === call.written);
+  if (wasRead) throw new Error('a write that was read has failed');
   return { versions, open: stillOpen };
 }
 
 /** Notes that a client has seen a version, which must be a known one or belong to an open write. */
-function versionsWith({ versions, open }: RegisterHistory, seen: Version): readonly Version[] {
+function versionsWith({ versions, open }: Calls, seen: Version): readonly Version[] {
   const { value, tag } = seen;
   const namesake = versions.find((known) => !isLaterTag(known.tag, tag) && !isLaterTag(tag, known.tag));
   if (namesake?.value === value) return versions;
   if (namesake) throw new Error(`${value} has the same tag as ${namesake.value}`);
-  if (versions.some((known) => known.value === value)) throw new Error(`${value} has two tags`);
-  const write = open.find(({ written }) => written === value);
-  if (!write) throw new Error(`a read returns ${value}, which no write may have stored`);
-  if (!isLaterTag(tag, write.floor.tag)) throw new Error(`${value} is ordered before the earlier ${write.floor.value}`);
+  if (value !== deleted && versions.some((known) => known.value === value)) throw new Error(`${value} has two tags`);
+  const writes = open.filter(({ written }) => written === value);
+  if (writes.length === 0) throw new Error(`a read returns ${value}, which no write may have stored`);
+  if (!writes.some(({ floor }) => isLaterTag(tag, floor.tag)))
+    throw new Error(`${value} is ordered before an earlier value`);
   return [...versions, seen].sort((a, b) => (isLaterTag(a.tag, b.tag) ? 1 : -1));
 }
 

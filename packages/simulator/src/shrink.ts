@@ -43,7 +43,7 @@ export function* shrinking<O>(system: System<O>, violation: Violation, mostRuns 
 }
 
 /** Leaves out parts of a list as long as `holds` says yes: halves, quarters, …, single items. */
-function* minimise<T>(items: readonly T[], holds: (items: readonly T[]) => Steps<boolean>): Steps<void> {
+export function* minimise<T>(items: readonly T[], holds: (items: readonly T[]) => Steps<boolean>): Steps<void> {
   let left = items;
   for (let size = left.length; size >= 1; size = Math.floor(size / 2)) {
     for (let from = 0; from < left.length;) {

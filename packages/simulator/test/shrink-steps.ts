@@ -1,5 +1,6 @@
-// Shortens the steps that lead to a failure, for the searches whose steps have no times. `src/shrink.ts` does the same for
-// schedules, and names the method.
+// Shortens the steps that lead to a failure, for the searches whose steps have no times.
+import { minimise } from '../src/shrink.js';
+import { atOnce, type Steps } from '../src/steps.js';
 
 /** A list of steps that ends in a failure. */
 export interface Failure<Step> {
@@ -8,7 +9,7 @@ export interface Failure<Step> {
 }
 
 /**
- * Leaves out halves, quarters and so on down to single steps, for as long as a like failure remains.
+ * Leaves out steps for as long as a like failure remains.
  *
  * @param replay - Runs steps from the beginning. Its failure may leave out those that it did not take.
  */
@@ -17,17 +18,16 @@ export function shrinkSteps<Step, Found extends Failure<Step>>(
   replay: (steps: readonly Step[]) => Found | undefined,
 ): Found {
   let shortest: Found = failure;
+  function* failsAlike(steps: readonly Step[]): Steps<boolean> {
+    const found = replay(steps);
+    if (!found || wordingOf(found) !== wordingOf(failure)) return false;
+    shortest = found;
+    return true;
+  }
   let lengthBefore: number;
   do {
     lengthBefore = shortest.steps.length;
-    for (let size = lengthBefore; size >= 1; size = Math.floor(size / 2)) {
-      let from = 0;
-      while (from < shortest.steps.length) {
-        const found = replay(shortest.steps.toSpliced(from, size));
-        if (found && wordingOf(found) === wordingOf(failure)) shortest = found;
-        else from += size;
-      }
-    }
+    atOnce(minimise(shortest.steps, failsAlike));
   } while (shortest.steps.length < lengthBefore);
   return shortest;
 }

@@ -1,123 +1,101 @@
-// Multi-Paxos, for the random walk over orders. The history holds the log, as the first server to commit each block has seen it.
-// Every server must commit the same blocks, and no command twice. An append is answered with a height that includes its command,
-// and a `sync` with one that includes all that was answered before it began.
-import assert from 'node:assert/strict';
-import type { Machine, NodeId } from '@synod/kernel';
-import type { Client, Model, Observe } from '../../../simulator/test/order-search/model.js';
-import { showBallot } from '../../src/ballot.js';
-import { multiPaxos } from '../../src/multi/definition.js';
-import { MultiPaxos } from '../../src/multi/machine.js';
-import type { Block } from '../../src/multi/model.js';
-import type { MultiProtocol } from '../../src/multi/protocol.js';
+// Multi-Paxos, for the walk and the searches over orders: its servers, and what their clients can ask. relations.ts has the
+// guarantees.
+import type { Input, Machine, NodeId, Random } from '@synod/kernel';
+import type { Action, Client, DiskAge, Model } from '../../../simulator/test/order-search/model.js';
+import { newIdentity } from '../../src/membership/disk-registration.js';
+import type { multiPaxos } from '../../src/multi/definition.js';
+import type { MultiPaxos } from '../../src/multi/machine.js';
+import type { Change, MultiOptions, MultiProtocol } from '../../src/multi/protocol.js';
+import { readerOf, type Fact } from './facts.js';
 import { showMessage } from './notation.js';
+import { emptyHistory, judge, type LogHistory } from './relations.js';
 
-interface Committed {
-  /** The ballot under which the block was first proposed. */
-  readonly ballot: string;
-  readonly commands: readonly string[];
+export type MultiModel = Model<MultiProtocol, LogHistory, Fact>;
+
+export interface Setting extends Partial<MultiModel> {
+  /** For each server, the names of its clients, each with the number of its calls. */
+  readonly workload: Readonly<Record<NodeId, Readonly<Record<string, number>>>>;
+  /** Whether a new disk waits for `replace`. Otherwise it starts as an initial member, and must be refused. */
+  readonly replacesDisks?: boolean;
 }
 
-export interface LogHistory {
-  /** From the height 1 on. */
-  readonly blocks: readonly Committed[];
-  /** The greatest height with which a call was answered. */
-  readonly answered: number;
-  /** By the id of each call: its command, or for a `sync` the least height that it may return. */
-  readonly calls: Readonly<Record<number, string | number>>;
+/** A new disk draws its identity from this, so that `replace` can name it. */
+const newDiskRandom: Random = () => 0.25;
+
+const contextOf = (machine: Machine<MultiProtocol>) => (machine as MultiPaxos).context;
+
+function invoke(commandOf: (due: Parameters<Action<MultiProtocol>>[0]) => MultiProtocol['command']) {
+  return (due: Parameters<Action<MultiProtocol>>[0]): Input<MultiProtocol> => {
+    return { kind: 'invoke', id: due.id, command: commandOf(due) };
+  };
 }
 
-type LogEvent =
-  | { readonly kind: 'call'; readonly id: number; readonly command: MultiProtocol['command'] }
-  | { readonly kind: 'commit'; readonly server: NodeId; readonly block: Block }
-  | { readonly kind: 'answer'; readonly id: number; readonly height: number };
+const change = (asked: Change) => invoke(({ number }) => ({ type: 'change', ticket: number, change: asked }));
 
-const servers = ['S1', 'S2', 'S3'];
-const founders = servers.map((id) => ({ id, address: id }));
+/** Hands the server a leader's `takeover`, so that it begins phase 1 without a timer or a pre-vote. That is safe at any time. */
+const campaign: Action<MultiProtocol> = ({ machine }) => {
+  const { self, identity, log } = contextOf(machine);
+  const sender = { disk: identity.disk, since: identity.since, height: log.head.height, ballot: log.head.ballot };
+  return { kind: 'deliver', from: self, message: { type: 'takeover', ballot: log.promised, sender } };
+};
 
-/** At each server, one client appends and another syncs, each so many times. */
-export function multiModel(calls: number): Model<MultiProtocol, LogHistory, LogEvent> {
+const append = invoke(({ machine, number }) => {
+  const data = Buffer.from(`${contextOf(machine).self}-${number}`);
+  return { type: 'append', ticket: number, count: 1, hasIds: number === 3, data };
+});
+const storeChunk = invoke(({ number }) => ({ type: 'store', data: Buffer.of(number) }));
+const seal = invoke(({ machine }) => ({ type: 'seal', head: contextOf(machine).log.head, reserved: 0 }));
+
+/** What a client does in turn, by its name. Further words name a server, or only tell two clients apart. */
+function actionsOf(name: string): Action<MultiProtocol>[] {
+  const [verb = '', id = ''] = name.split(' ');
+  const setRole = (learner: boolean) => change({ type: 'add', id, address: id, learner });
+  const actions: Record<string, Action<MultiProtocol>[]> = {
+    campaign: [campaign],
+    append: [append],
+    sync: [invoke(() => ({ type: 'sync' }))],
+    snapshot: [storeChunk, storeChunk, seal],
+    demote: [setRole(true), setRole(false)],
+    remove: [change({ type: 'remove', id })],
+    replace: [change({ type: 'replace', id, address: id, disk: newIdentity(newDiskRandom) })],
+  };
+  return actions[verb]!;
+}
+
+export function multiModel(define: typeof multiPaxos, { workload, replacesDisks, ...rest }: Setting): MultiModel {
+  const servers = Object.keys(workload);
+  const founders = servers.map((id) => ({ id, address: id }));
+  const clients = servers.flatMap((server) =>
+    Object.entries(workload[server]!).map(([name, calls]): Client<MultiProtocol> => {
+      const actions = actionsOf(name);
+      return { server, name, commands: Array.from({ length: calls }, (_, i) => actions[i % actions.length]!) };
+    }),
+  );
+  const optionsOf = (self: NodeId, random: Random, disk: DiskAge): MultiOptions => {
+    const replacement = disk !== 'first' && replacesDisks === true;
+    const drawn = disk === 'empty' ? newDiskRandom : random;
+    // No blocks are kept below a snapshot, not even for a peer that needs them.
+    const tuning = { keptBlocks: 0, keptBytes: 0 };
+    return { self, founders: replacement ? [] : founders, replacement, random: drawn, wallClock: () => 0, tuning };
+  };
   return {
     servers,
-    clients: servers.flatMap((server) => clientsAt(server, calls)),
+    clients,
     startsLinked: true,
     delaysOwnMessages: true,
     longestWaitMs: Infinity,
-    emptyHistory: { blocks: [], answered: 0, calls: {} },
-    define: (self, random) => multiPaxos({ self, founders, random, wallClock: () => 0 }, () => {}),
-    observer,
+    emptyHistory,
+    define: (...start) => define(optionsOf(...start), () => {}),
+    observer: (_, machine) => readerOf(machine as MultiPaxos),
     judge,
+    isEnd: (error) => ['removed', 'replaced', 'disk_lost'].includes((error as { code: string }).code),
     showMessage,
-    showCommand: (command) => (command.type === 'append' ? `append ${textOf(command)}` : command.type),
+    showCommand,
+    ...rest,
   };
 }
 
-function clientsAt(server: NodeId, calls: number): Client<MultiProtocol>[] {
-  const tickets = Array.from({ length: calls }, (_, i) => i + 1);
-  const appends = tickets.map((ticket) => {
-    return { type: 'append', ticket, count: 1, hasIds: false, data: Buffer.from(`${server}-${ticket}`) } as const;
-  });
-  const syncs = tickets.map(() => ({ type: 'sync' }) as const);
-  return [
-    { server, commands: appends },
-    { server, commands: syncs },
-  ];
-}
-
-/** A commit is stored only with a later write, so it is read from the machine's log. A restarted server reports all again. */
-function observer(server: NodeId, machine: Machine<MultiProtocol>): Observe<MultiProtocol, LogEvent> {
-  assert.ok(machine instanceof MultiPaxos);
-  const { log } = machine.context;
-  let reported = 0;
-  return (input, { complete }) => {
-    const events: LogEvent[] = [];
-    if (input.kind === 'invoke') events.push({ kind: 'call', id: input.id, command: input.command });
-    while (reported < log.head.height) {
-      reported++;
-      events.push({ kind: 'commit', server, block: log.block(reported) });
-    }
-    for (const { id, result } of complete) {
-      if (result.type === 'done') events.push({ kind: 'answer', id, height: result.height });
-    }
-    return events;
-  };
-}
-
-function judge(history: LogHistory, event: LogEvent): LogHistory {
-  switch (event.kind) {
-    case 'call': {
-      const due = event.command.type === 'append' ? textOf(event.command) : history.answered;
-      return { ...history, calls: { ...history.calls, [event.id]: due } };
-    }
-    case 'commit':
-      return { ...history, blocks: blocksWith(history.blocks, event.server, event.block) };
-    case 'answer':
-      checkAnswer(history, history.calls[event.id]!, event.height);
-      return { ...history, answered: Math.max(history.answered, event.height) };
-  }
-}
-
-function blocksWith(blocks: readonly Committed[], server: NodeId, block: Block): readonly Committed[] {
-  const committed = { ballot: showBallot(block.ballot), commands: block.batches.map(textOf) };
-  const known = blocks[block.height - 1];
-  if (known) {
-    const isSame = JSON.stringify(known) === JSON.stringify(committed);
-    if (!isSame) throw new Error(`${server} commits a second block at height ${block.height}`);
-    return blocks;
-  }
-  const longer = [...blocks, committed];
-  const commands = longer.flatMap((each) => each.commands);
-  if (new Set(commands).size < commands.length) throw new Error(`block ${block.height} repeats a command`);
-  return longer;
-}
-
-function checkAnswer({ blocks }: LogHistory, due: string | number, height: number): void {
-  if (typeof due === 'number') {
-    if (height < due) throw new Error(`a sync returns the height ${height} after ${due} was answered`);
-  } else if (!blocks.slice(0, height).some(({ commands }) => commands.includes(due))) {
-    throw new Error(`${due} is answered with the height ${height}, but the log up to there lacks it`);
-  }
-}
-
-function textOf({ data }: { readonly data: Uint8Array }): string {
-  return Buffer.from(data).toString();
+function showCommand(command: MultiProtocol['command']): string {
+  if (command.type === 'append') return `append ${Buffer.from(command.data).toString()}`;
+  return command.type === 'change' ? `change the members: ${JSON.stringify(command.change)}` : command.type;
 }

@@ -5,6 +5,7 @@ import type { Protocol } from '@synod/kernel';
 import { numbered, shrinkSteps, type Failure } from '../shrink-steps.js';
 import { fingerprint } from './fingerprint.js';
 import type { Delivery, Model, Step } from './model.js';
+import { typeOf } from './opening.js';
 import { bootstrap, Run, type Disks } from './run.js';
 
 interface Replayed<P extends Protocol> extends Failure<Step<P>> {
@@ -62,9 +63,8 @@ function findDelivery<P extends Protocol>(
   network: readonly Delivery<P>[],
   wanted: Delivery<P>,
 ): Delivery<P> | undefined {
-  const typeOf = ({ message }: Delivery<P>): string | undefined => model.showMessage(message).split(' ')[0];
   const onSameLink = network.filter(({ server, from }) => server === wanted.server && from === wanted.from);
-  const alike = onSameLink.filter((sent) => typeOf(sent) === typeOf(wanted));
+  const alike = onSameLink.filter((sent) => typeOf(model, sent) === typeOf(model, wanted));
   const content = fingerprint(wanted.message);
   return alike.find(({ message }) => fingerprint(message) === content) ?? alike.at(-1);
 }

@@ -33,6 +33,8 @@ export interface SearchOptions<P extends Protocol, History, Event> {
 
 export interface SearchReport<History> {
   readonly states: number;
+  /** The most steps after the opening that lead to a state. Deliveries that are taken at once do not count. */
+  readonly depth: number;
   /** Names each combination of the servers' states, history and budget that was reached. Comparable within one graph. */
   readonly situations: ReadonlySet<string>;
   readonly histories: ReadonlySet<History>;
@@ -84,23 +86,42 @@ export class ExhaustiveSearch<P extends Protocol, History, Event> {
   /** Throws a counterexample, or an error if the search does not finish. */
   run(): SearchReport<History> {
     this.#addFirstState();
+    let depth = -1;
     while (this.#nextLevel.length > 0) {
+      depth++;
       const level = this.#nextLevel;
       this.#nextLevel = [];
       for (const state of level) {
         if (!state.visit.isDropped) this.#expand(state);
       }
     }
-    return { states: this.#states, situations: new Set(this.#visits.keys()), histories: this.#histories };
+    return { states: this.#states, depth, situations: new Set(this.#visits.keys()), histories: this.#histories };
+  }
+
+  /** Like `run`, and prints one line on what was searched. */
+  runAndPrint(protocol: string, workload: string): SearchReport<History> {
+    const report = this.run();
+    const size = `${report.states.toLocaleString('en')} states, depth ${report.depth}`;
+    process.stdout.write(`${protocol} on ${this.#graph.model.servers.length} servers, ${workload}: ${size}\n`);
+    return report;
   }
 
   #addFirstState(): void {
     const graph = this.#graph;
     const starts = graph.model.servers.map((server) => graph.start(server));
-    const history = starts.reduce((before, start) => graph.historyAfter(before, start), graph.emptyHistory);
-    const situation = { servers: starts.map(({ next }) => next), history, budget: this.#options.budget };
-    const state = { situation, network: [], visit: { bits: 0n, isDropped: false }, trail: undefined };
-    for (const start of starts) addMessages(state, start);
+    let history = starts.reduce((before, start) => graph.historyAfter(before, start), graph.emptyHistory);
+    const servers = starts.map(({ next }) => next);
+    const { steps, inFlight } = graph.opening;
+    let trail: Trail<P> | undefined;
+    for (const step of steps) {
+      const transition = graph.transition(servers[this.#placeOf(step)]!, step);
+      history = graph.historyAfter(history, transition);
+      servers[this.#placeOf(step)] = transition.next;
+      trail = { step, before: trail };
+    }
+    const situation = { servers, history, budget: this.#options.budget };
+    const state = { situation, network: [], visit: { bits: 0n, isDropped: false }, trail };
+    addMessages(state, { sent: inFlight });
     this.#add(state, nameOf(situation));
   }
 
@@ -198,7 +219,7 @@ export class ExhaustiveSearch<P extends Protocol, History, Event> {
 
 function addMessages<P extends Protocol>(
   { network, visit }: { readonly network: Message<P>[]; readonly visit: Visit },
-  { sent }: Transition<P, unknown>,
+  { sent }: Pick<Transition<P, unknown>, 'sent'>,
 ): void {
   for (const message of sent) {
     if ((visit.bits & message.bit) === 0n) network.push(message);

@@ -6,8 +6,28 @@ import type { Input, Machine, MachineDefinition, NodeId, Output, Protocol, Rando
 /** Sends its commands to one server, each after the one before has been answered, or lost in a crash. */
 export interface Client<P extends Protocol> {
   readonly server: NodeId;
-  readonly commands: readonly P['command'][];
+  /** An opening calls the client by this name. */
+  readonly name?: string;
+  readonly commands: readonly (P['command'] | Action<P>)[];
 }
+
+/** Makes a client's input only when it is due. `number` counts the calls at this server, from 1. */
+export type Action<P extends Protocol> = (due: { machine: Machine<P>; id: number; number: number }) => Input<P>;
+
+/** What an opening can do (see opening.ts). */
+export interface Script {
+  call(server: NodeId, client: string): void;
+  /** Delivers the oldest such message that is in flight. */
+  deliver(type: string, from: NodeId, to: NodeId): void;
+  /** Delivers the messages among these servers in their order, until none is left. */
+  settle(...servers: NodeId[]): void;
+  loseAll(): void;
+  loseDisk(server: NodeId): void;
+  loseLink(server: NodeId, peer: NodeId): void;
+}
+
+/** The disk on which a server starts: its first, a new one that is still empty, or that new one at a later start. */
+export type DiskAge = 'first' | 'empty' | 'second';
 
 /** Turns what a machine has just done into the events that the guarantees are about. */
 export type Observe<P extends Protocol, Event> = (input: Input<P>, output: Output<P>) => readonly Event[];
@@ -25,13 +45,22 @@ export interface Model<P extends Protocol, History, Event> {
   /** A timer that lies further ahead of its server's clock never fires. */
   readonly longestWaitMs: number;
   readonly emptyHistory: History;
-  define(server: NodeId, random: Random): MachineDefinition<P>;
+  /** Whether the servers begin on empty disks, without having met. */
+  readonly startsEmpty?: boolean;
+  /** The servers that may lose their disk, once each. */
+  readonly losingDisks?: readonly NodeId[];
+  opening?(script: Script): void;
+  define(server: NodeId, random: Random, disk: DiskAge): MachineDefinition<P>;
   /** Called at each start of a server. */
-  observer(server: NodeId, machine: Machine<P>): Observe<P, Event>;
+  observer(server: NodeId, machine: Machine<P>, disk: DiskAge): Observe<P, Event>;
   /** Returns the history with one more event, or throws if that breaks a guarantee. */
   judge(history: History, event: Event): History;
   /** Such a message never arrives. */
   isLost?(delivery: Delivery<P>): boolean;
+  /** Copies of such a message are ignored. A search needs that if each copy would start new work. */
+  arrivesOnce?(message: P['message']): boolean;
+  /** Whether a machine may throw this error. Its server then stays down, unless it gets a new disk. */
+  isEnd?(error: unknown): boolean;
   showMessage(message: P['message']): string;
   showCommand(command: P['command']): string;
 }
@@ -52,6 +81,8 @@ export type LocalStep = { readonly server: NodeId } & (
   | { readonly kind: 'timer' }
   /** The server restarts from its disk. A crash within a step would be no different, because the loop releases nothing before its write. */
   | { readonly kind: 'crash' }
+  /** The server restarts on an empty disk. */
+  | { readonly kind: 'new disk' }
   | { readonly kind: 'link up' | 'link down'; readonly peer: NodeId }
 );
 

@@ -34,8 +34,16 @@ export class Run<P extends Protocol, History, Event> {
 /** Lets the servers meet on empty disks, and runs the model's preparation. Each message arrives once and in order. */
 export function bootstrap<P extends Protocol, History, Event>(model: Model<P, History, Event>): Disks {
   const clients = model.preparation ?? [];
-  const calmModel = { ...model, clients, startsLinked: true, delaysOwnMessages: false, isLost: () => false };
+  const calmModel = {
+    ...model,
+    clients,
+    judge: (history: History) => history,
+    startsLinked: true,
+    delaysOwnMessages: false,
+    isLost: () => false,
+  };
   const emptyDisks = new Map(model.servers.map((server) => [server, { records: new Map(), starts: 0 }]));
+  if (model.startsEmpty) return emptyDisks;
   const run = new Run(calmModel, emptyDisks);
   let delivered = 0;
   const deliverAll = (): void => {

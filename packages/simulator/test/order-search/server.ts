@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { ByteWriter, Recovery } from '@synod/kernel';
 import type { Input, Machine, MachineDefinition, NodeId, Protocol, Time } from '@synod/kernel';
 import { seededRandom } from '@synod/simulator';
-import type { Delivery, LocalStep, Model, Observe, Step } from './model.js';
+import { fingerprint } from './fingerprint.js';
+import type { Action, Delivery, DiskAge, LocalStep, Model, Observe, Step } from './model.js';
 
 /** What outlasts a server's process. */
 export interface Disk {
@@ -35,7 +36,11 @@ export class Server<P extends Protocol, Event> {
   /** The clients of this server, by their place in the model. */
   readonly #clients = new Map<number, Progress>();
   readonly #linked = new Set<NodeId>();
+  /** The messages that arrive only once, in their order, which a machine may have kept only in closures. */
+  readonly #arrived = new Set<string>();
   #starts: number;
+  #diskAge: DiskAge = 'first';
+  #hasEnded = false;
   #definition!: MachineDefinition<P>;
   #machine!: Machine<P>;
   #observe!: Observe<P, Event>;
@@ -62,13 +67,18 @@ export class Server<P extends Protocol, Event> {
   /** All that decides how the server goes on. */
   get state(): unknown {
     const records = [...this.#records.keys()].sort().map((key) => [key, this.#records.get(key)]);
-    return [this.#id, this.#starts, this.#now, records, this.#clients, this.#linked, this.#ownMessages, this.#machine];
+    const past = [this.#starts, this.#diskAge, this.#hasEnded, this.#arrived];
+    return [this.#id, past, this.#now, records, this.#clients, this.#linked, this.#ownMessages, this.#machine];
   }
 
   /** The steps that are possible now, apart from deliveries. */
   get localSteps(): LocalStep[] {
     const server = this.#id;
-    const steps: LocalStep[] = [{ kind: 'crash', server }];
+    const steps: LocalStep[] = [];
+    if (this.#diskAge === 'first' && this.#model.losingDisks?.includes(server))
+      steps.push({ kind: 'new disk', server });
+    if (this.#hasEnded) return steps;
+    steps.push({ kind: 'crash', server });
     for (const [client, { awaited }] of this.#clients) {
       if (awaited === undefined && this.#nextCommand(client) !== undefined)
         steps.push({ kind: 'call', server, client });
@@ -83,8 +93,14 @@ export class Server<P extends Protocol, Event> {
   /** Throws if the machine does. */
   take(step: Step<P>): Outcome<P, Event> {
     this.#outcome = { sent: [], events: [] };
-    this.#begin(step);
-    while (!this.#model.delaysOwnMessages && this.#ownMessages.length > 0) this.#receiveOwnMessage();
+    if (this.#hasEnded && step.kind !== 'new disk') return this.#outcome;
+    try {
+      this.#begin(step);
+      while (!this.#model.delaysOwnMessages && this.#ownMessages.length > 0) this.#receiveOwnMessage();
+    } catch (error) {
+      if (!this.#model.isEnd?.(error)) throw error;
+      this.#hasEnded = true;
+    }
     return this.#outcome;
   }
 
@@ -96,12 +112,17 @@ export class Server<P extends Protocol, Event> {
         return `${this.#id} gets ${model.showMessage(step.message)} from ${step.from}`;
       case 'own message':
         return `${this.#id} gets its own ${model.showMessage(this.#ownMessages[0])}`;
-      case 'call':
-        return `${this.#id} is asked to ${model.showCommand(this.#nextCommand(step.client))}`;
+      case 'call': {
+        const input = this.#nextInput(step.client);
+        const what = input.kind === 'invoke' ? model.showCommand(input.command) : model.clients[step.client]!.name;
+        return `${this.#id} is asked to ${what}`;
+      }
       case 'timer':
         return `the timer of ${this.#id} fires`;
       case 'crash':
         return `${this.#id} crashes and restarts`;
+      case 'new disk':
+        return `${this.#id} restarts on an empty disk`;
       case 'link up':
         return `${this.#id} gains its link to ${step.peer}`;
       case 'link down':
@@ -112,7 +133,7 @@ export class Server<P extends Protocol, Event> {
   #begin(step: Step<P>): void {
     switch (step.kind) {
       case 'delivery':
-        return this.#turn({ kind: 'deliver', from: step.from, message: step.message });
+        return this.#receive(step);
       case 'own message':
         return this.#receiveOwnMessage();
       case 'call':
@@ -121,11 +142,30 @@ export class Server<P extends Protocol, Event> {
         return this.#wake();
       case 'crash':
         return this.#restart();
+      case 'new disk':
+        return this.#loseDisk();
       case 'link up':
         return this.#link(step.peer, true);
       case 'link down':
         return this.#link(step.peer, false);
     }
+  }
+
+  #receive({ from, message }: Delivery<P>): void {
+    if (this.#model.arrivesOnce?.(message)) {
+      const copy = fingerprint([from, message]);
+      if (this.#arrived.has(copy)) return;
+      this.#arrived.add(copy);
+    }
+    this.#turn({ kind: 'deliver', from, message });
+  }
+
+  #loseDisk(): void {
+    this.#records.clear();
+    this.#hasEnded = false;
+    this.#diskAge = 'empty';
+    this.#restart();
+    this.#diskAge = 'second';
   }
 
   #restart(): void {
@@ -143,29 +183,36 @@ export class Server<P extends Protocol, Event> {
     // A process draws one number again and again, so that no state hides in its generator. Random waits would add no orders,
     // because the clocks of the servers are unrelated.
     const drawn = seededRandom(this.#starts, this.#id)();
-    const definition = this.#model.define(this.#id, () => drawn);
+    const definition = this.#model.define(this.#id, () => drawn, this.#diskAge);
     const recovery = new Recovery({ definition, storage: this.#records, clock: { now: () => this.#now } });
     for (const key of [...this.#records.keys()].sort()) {
       if (key >= definition.live.from && key < definition.live.to) recovery.take(key, this.#records.get(key)!);
     }
     this.#definition = definition;
     this.#machine = recovery.machine();
-    this.#observe = this.#model.observer(this.#id, this.#machine);
+    this.#observe = this.#model.observer(this.#id, this.#machine, this.#diskAge);
   }
 
-  #nextCommand(client: number): P['command'] | undefined {
+  #nextCommand(client: number): P['command'] | Action<P> | undefined {
     const { calls } = this.#clients.get(client)!;
     return this.#model.clients[client]!.commands[calls];
   }
 
-  #call(client: number): void {
+  #nextInput(client: number): Input<P> {
     const command = this.#nextCommand(client);
-    const progress = this.#clients.get(client)!;
     // The id is unique in the whole model, and does not depend on the order of the calls.
-    const id = 1 + client + progress.calls * this.#model.clients.length;
+    const id = 1 + client + this.#clients.get(client)!.calls * this.#model.clients.length;
+    if (typeof command !== 'function') return { kind: 'invoke', id, command };
+    const number = [...this.#clients.values()].reduce((sum, { calls }) => sum + calls, 1);
+    return (command as Action<P>)({ machine: this.#machine, id, number });
+  }
+
+  #call(client: number): void {
+    const input = this.#nextInput(client);
+    const progress = this.#clients.get(client)!;
     progress.calls++;
-    progress.awaited = id;
-    this.#turn({ kind: 'invoke', id, command });
+    if (input.kind === 'invoke') progress.awaited = input.id;
+    this.#turn(input);
   }
 
   #hasTimerWithin(ms: number): boolean {

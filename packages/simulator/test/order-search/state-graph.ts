@@ -5,7 +5,8 @@ import { hash } from 'node:crypto';
 import type { NodeId, Protocol } from '@synod/kernel';
 import { fingerprint } from './fingerprint.js';
 import type { Delivery, LocalStep, Model, Step } from './model.js';
-import { bootstrap, type Disks } from './run.js';
+import { playOpening } from './opening.js';
+import { bootstrap, Run, type Disks } from './run.js';
 import { Server } from './server.js';
 
 export interface ServerState<P extends Protocol, Event> {
@@ -57,6 +58,12 @@ export class StateGraph<P extends Protocol, History, Event> {
 
   get emptyHistory(): HistoryState<History> {
     return this.#historyState(this.model.emptyHistory);
+  }
+
+  /** The steps that follow the first starts, and the messages that they leave in flight. */
+  get opening(): { readonly steps: Step<P>[]; readonly inFlight: Message<P>[] } {
+    const { steps, inFlight } = playOpening(this.model, new Run(this.model, this.#disks));
+    return { steps, inFlight: inFlight.map((delivery) => this.#message(delivery)) };
   }
 
   /** The first start of a server. */
