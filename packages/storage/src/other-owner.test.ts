@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks';
 import { readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
@@ -120,4 +121,14 @@ test('an owner that writes nothing can ask whether it is the only one, also afte
   await first.requireOnlyOwner();
   await openOnOtherHost();
   await expect(first.requireOnlyOwner()).rejects.toMatchObject(byOtherOwner);
+});
+
+test("the check for another owner does not wait for the program's work in the thread pool", async () => {
+  const storage = await place.open({ diskIo: 'auto' });
+  const begun: string[] = [];
+  const hook = createHook({ init: (_, type) => void begun.push(type) }).enable();
+  const check = storage.requireOnlyOwner();
+  hook.disable();
+  await check;
+  expect(begun.filter((type) => type.startsWith('FSREQ'))).toEqual([]);
 });

@@ -176,10 +176,12 @@ export class SyncedFile {
     throw otherOwnerError();
   }
 
-  /** Makes the check of `write` for another owner without a write, in Node's thread pool. */
+  /** Makes the check of `write` for another owner without a write. Only a store that may not block uses the thread pool. */
   async requireOnlyOwner(): Promise<void> {
     const { path, manifest } = this.#file;
-    if (!manifest || !(await namesAnotherInPool(manifest))) return;
+    if (!manifest) return;
+    const namesAnother = this.#quickMs === 0 ? await namesAnotherInPool(manifest) : namesAnotherNow(manifest);
+    if (!namesAnother) return;
     const [place] = await findInPool([path]).catch(() => []);
     // Once this file is closed, the store may have a rightful new owner.
     if (place && isSameFile(place, this.#file) && !this.#isClosed) throw otherOwnerError();
