@@ -42,6 +42,10 @@ test.each([
   expect(await reasonAfter(lines)).toContain('start a program that opens it with `shared: true`');
 });
 
+test('a command also names `shared: true` if the log does not say whose run is unfinished', async () => {
+  expect(await reasonAfter(started)).toContain('If its owner has ended, open it with `shared: true`');
+});
+
 test.each(['ENOTSUP', 'EPERM'])('where a socket cannot be created (%s), the error says what to do', async (code) => {
   const sockets = await unixSockets.socketsIn(directory);
   const start = () => Promise.reject(new Error('cannot be bound', { cause: { code } }));

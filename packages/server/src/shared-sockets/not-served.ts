@@ -60,7 +60,9 @@ async function signOfOtherHost(path: string, lastRun: LastRun): Promise<string |
   }
   if (lastRun.kind !== 'unfinished') return undefined;
   const { pid, host } = lastRun;
-  if (pid === undefined) return 'server.log shows no stop, so its owner was killed, or runs on another host';
+  if (pid === undefined) {
+    return 'server.log shows no stop. If its owner has ended, open it with `shared: true`. Otherwise the owner may be on another host';
+  }
   const wasKilledHere = host === hostname() && !isAlive(pid);
   if (wasKilledHere) return undefined;
   return `server.log says that the process ${pid} on ${host} runs it, which was killed or cannot be reached from here`;
