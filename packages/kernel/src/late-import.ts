@@ -5,7 +5,7 @@ import { devNull } from 'node:os';
 import { SynodError } from './errors.js';
 
 /** Node opens about this many files at once while it imports the largest part, which is the store's server. */
-const mostOpenFiles = 24;
+const mostOpenFiles = 26;
 
 /**
  * Returns a function that imports `part` through `load`, once. It rejects with `SynodError`: `unavailable` while the
