@@ -51,14 +51,17 @@ test('of two shared hosts that both stay up, the first gives the store up with a
   const standBy = jest.spyOn(SharedDirectory.prototype, 'onDisconnect');
   const takeLock = jest.spyOn(SharedDirectory.prototype, 'lock');
   const hostA = [await openOn('A', true), await openOn('A', true), await openOn('A', true)];
-  await until(() => standBy.mock.calls.length === 2);
+  expect(standBy).toHaveBeenCalledTimes(2);
   await hostA[1]!.kv.put('first', 'of A');
   const hostB = [await openOn('B', true), await openOn('B', true)];
   const manifestOfB = readFileSync(join(root, 'store', 'CURRENT'), 'utf8');
 
-  await expect(hostA[1]!.kv.put('second', 'of A')).rejects.toThrow(cause);
+  // The owner finds the other host by this write, unless its check of each second has come first.
+  await expect(hostA[1]!.kv.put('second', 'of A')).rejects.toThrow(new RegExp(`the outcome is unknown|${cause}`));
   await until(() => hostA.every(({ hasNamedCause }) => hasNamedCause()));
   for (const { kv } of hostA) await expect(kv.get('first')).rejects.toThrow(cause);
+  for (const { kv } of hostA) await kv.close();
+  await expect(openOn('A', true)).rejects.toThrow(cause);
   await hostB[1]!.kv.put('third', 'of B');
   expect((await hostB[1]!.kv.list('')).map(({ key }) => key)).toEqual(['first', 'third']);
   expect(readFileSync(join(root, 'store', 'CURRENT'), 'utf8')).toBe(manifestOfB);

@@ -15,6 +15,12 @@ const problems: Record<Displacement, string> = {
 };
 
 /**
+ * The data directories whose store another host has opened. They outlast their clients, because a program that opens its
+ * store again after an error would otherwise evict that host, whose program would do the same.
+ */
+const givenUp = new Set<string>();
+
+/**
  * Binds a process to the store that it has opened. If the data directory is deleted or replaced, the same path may lead
  * to another store. That store knows nothing of this one's locks, and on it the client would repeat finished jobs and
  * give out old fencing tokens again.
@@ -28,7 +34,6 @@ export class OwnStore {
   readonly #directory: SharedDirectory;
   readonly #warn: (message: string) => void;
   #watch: StoreWatch | undefined;
-  #isGivenUp = false;
 
   constructor(directory: SharedDirectory, warn: (message: string) => void) {
     this.#directory = directory;
@@ -54,9 +59,9 @@ export class OwnStore {
     };
   }
 
-  /** Treats the store as gone until this client closes, because another host has opened it. */
+  /** Treats the store as gone until this process ends, because another host has opened it. */
   giveUp(): void {
-    this.#isGivenUp = true;
+    givenUp.add(this.#directory.dataDirectory);
     this.#changed();
   }
 
@@ -105,6 +110,10 @@ export class OwnStore {
 
   async close(): Promise<void> {
     await this.#watch?.close();
+  }
+
+  get #isGivenUp(): boolean {
+    return givenUp.has(this.#directory.dataDirectory);
   }
 
   #changed(): void {

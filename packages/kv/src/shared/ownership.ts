@@ -65,11 +65,13 @@ export class Ownership {
   }
 
   /**
-   * Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start, or
-   * if the lock's holder does not serve in time.
+   * Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start,
+   * if the lock's holder does not serve in time, or if this process has given the store up.
    */
   async open(timeoutMs: number = Infinity): Promise<void> {
-    const { directory } = this.#options;
+    const { directory, ownStore } = this.#options;
+    const refusal = ownStore.refusal();
+    if (refusal) throw refusal;
     const problem =
       `another process has locked the store in ${directory.dataDirectory}, but does not serve it. It may be starting or ` +
       'stopping. If it runs on another host, give each host a directory. If its socket was deleted, restart it';
@@ -77,7 +79,8 @@ export class Ownership {
     for (;;) {
       const attempt = await this.#tryToOwn();
       if (attempt === 'owned') return;
-      if (attempt === 'served') return this.#standBy(pollMs);
+      // Connect without a pause. A program that blocks right after the open would otherwise miss the owner's goodbye.
+      if (attempt === 'served') return this.#awaitDisconnect();
       const waitedMs = realClock.now() - startedAt;
       // Wait for at least `warnAfterMs`, because `timeoutMs` is meant for requests, and may be shorter than the owner's
       // normal startup.
@@ -137,19 +140,17 @@ export class Ownership {
     await owned.server.stop();
   }
 
-  /**
-   * Waits for `ms` milliseconds, connects to the owner's socket, and tries to take over when that connection fails or
-   * closes.
-   */
-  #standBy(ms: number): void {
+  #standBy(afterMs: number): void {
     if (this.#isClosed) return;
-    const awaitDisconnect = (): void => {
-      this.#cancelAttempt = this.#options.directory.onDisconnect((hasOtherOwner) => {
-        if (hasOtherOwner) this.#options.ownStore.giveUp();
-        else this.#beginAttempt();
-      });
-    };
-    this.#cancelAttempt = after(realClock, ms, awaitDisconnect, { background: true });
+    this.#cancelAttempt = after(realClock, afterMs, () => this.#awaitDisconnect(), { background: true });
+  }
+
+  /** Connects to the owner's socket, and tries to take over when that connection fails or closes. */
+  #awaitDisconnect(): void {
+    this.#cancelAttempt = this.#options.directory.onDisconnect((hasOtherOwner) => {
+      if (hasOtherOwner) this.#options.ownStore.giveUp();
+      else this.#beginAttempt();
+    });
   }
 
   /**
