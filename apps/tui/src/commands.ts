@@ -1,4 +1,4 @@
-import type { TokenRead } from '@synod/client';
+import type { Tag, TokenRead } from '@synod/client';
 
 /** One command from the table that all front ends share. */
 export interface CommandRow {
@@ -34,6 +34,16 @@ export interface CommandOutcome {
   readonly lines: readonly string[];
   /** @internal The token that the command has read, if it has read one. */
   readonly read?: TokenRead | undefined;
+  /** @internal What the command has asked of a token, also if it has failed. */
+  readonly request?: TokenRequest | undefined;
+}
+
+/** @internal */
+export interface TokenRequest {
+  readonly kind: 'read' | 'write' | 'create' | 'drop';
+  readonly token: string;
+  /** The version that a majority has confirmed; undefined if the request has failed. */
+  readonly tag?: Tag;
 }
 
 /** Whether the command of this name can be used on this cluster. */

@@ -1,5 +1,6 @@
 import type { KeyPress } from './input/key-presses.js';
-import type { Line, Size } from './layout/line.js';
+import type { Size } from './layout/line.js';
+import type { ScreenLayout } from './layout/screen-layout.js';
 
 /** The content of a full-screen terminal, and what it does with keys. */
 export interface Display {
@@ -7,8 +8,8 @@ export interface Display {
   readonly subscribe: (listener: () => void) => () => void;
   /** For React: returns the same value until the listeners are called. */
   readonly shown: () => unknown;
-  /** Renders what is shown. */
-  draw(): { readonly lines: readonly Line[]; readonly size: Size };
+  /** The regions of what is shown. */
+  layout(): ScreenLayout;
   press(key: KeyPress): void;
   resize(size: Size): void;
   /** Receives a line that this process tried to print, which would have broken the screen. */

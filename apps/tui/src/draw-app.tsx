@@ -1,5 +1,5 @@
 import { render, type Instance } from 'ink';
-import { App } from './app.js';
+import { App } from './components/app.js';
 import type { Display } from './display.js';
 import { maxFps } from './frame-cap.js';
 import { themeOf } from './theme.js';
@@ -17,7 +17,7 @@ export function drawApp(session: Display, { stdout, env }: Surface): Instance {
     patchConsole: false,
     maxFps,
     incrementalRendering: true,
-    // That mode would print the placeholders of the rows. The screen is plain text anyway.
+    // That mode would drop the borders and the places of the panes. The screen is plain text anyway.
     isScreenReaderEnabled: false,
   });
 }

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Feed, Want } from './feed.js';
 import { screen } from './chrome/screen.js';
+import { flatten } from './layout/flatten.js';
 import { textOf } from './layout/line.js';
 import { Session } from './session.js';
 import { cluster, event, failover, five, freshBank, noonMs, report, roundMessages } from '../test/bank.js';
@@ -488,7 +489,7 @@ test('a search shows its progress with its result closed, and Ctrl-X cancels it 
       search!.onProgress('searching 9 numbers');
       search!.signal.addEventListener('abort', () => resolve({ failed: true, lines: ['outcome unknown'] }));
     });
-  const drawn = () => session.draw().lines.map(textOf).join('\n');
+  const drawn = () => flatten(session.layout()).map(textOf).join('\n');
   press(':PrintDB S3<enter><esc>');
   expect(drawn()).toContain('Ctrl-X cancels  searching 9 numbers');
   press('<ctrl+x>');
@@ -500,7 +501,7 @@ test('a search shows its progress with its result closed, and Ctrl-X cancels it 
 test('the error of a refused line is shown in full if the footer is too narrow for it', () => {
   session.commands.check = () => ({ ok: false, text: `${'long '.repeat(20)}advice` });
   press(':PrintDB X<enter>');
-  expect(session.draw().lines.map(textOf).join()).toContain('advice');
+  expect(flatten(session.layout()).map(textOf).join()).toContain('advice');
 });
 
 describe('a long result', () => {

@@ -4,13 +4,14 @@ import type { Display } from './display.js';
 import type { Feed } from './feed.js';
 import { calmMs, FrameCap } from './frame-cap.js';
 import { isTooSmall } from './chrome/areas.js';
-import { screen, wantOf } from './chrome/screen.js';
+import { screenLayout, wantOf } from './chrome/screen.js';
 import { commandsIn, joinLines } from './input/command-lines.js';
 import { beginsWithCommand } from './input/completion.js';
 import { cancelKey } from './input/general-keys.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
 import type { Size } from './layout/line.js';
+import type { ScreenLayout } from './layout/screen-layout.js';
 import { notesNumber } from './model/command-runs.js';
 import type { Input, News } from './model/input.js';
 import { emptyModel, type Model } from './model/model.js';
@@ -118,9 +119,9 @@ export class Session implements Display {
     return () => this.#listeners.delete(listener);
   };
 
-  draw(): ReturnType<Display['draw']> {
+  layout(): ScreenLayout {
     const { model, ui } = this.#shown;
-    return { lines: screen(model, ui, this.commands), size: ui.size };
+    return screenLayout(model, ui, this.commands);
   }
 
   print(line: string): void {
@@ -236,8 +237,11 @@ export class Session implements Display {
       command.search = progress;
       this.#showSearch();
     };
-    const { failed, lines, read } = await this.commands.run(line, { onProgress, signal: command.cancel.signal });
-    this.#deliverNews({ type: 'command-ended', number, failed, lines, read });
+    const { failed, lines, read, request } = await this.commands.run(line, {
+      onProgress,
+      signal: command.cancel.signal,
+    });
+    this.#deliverNews({ type: 'command-ended', number, failed, lines, read, request });
     this.#running = this.#running.filter((other) => other !== command);
     this.#showSearch();
     if (this.#queued.length === 0) return;

@@ -2,6 +2,7 @@
 import { Writable } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { drawApp } from '../dist/draw-app.js';
+import { rowsOf } from '../dist/layout/region.js';
 
 const size = { columns: 80, rows: 23 };
 const stdout = Object.assign(new Writable({ write: (_data, _encoding, done) => done() }), { columns: 80, rows: 24 });
@@ -13,9 +14,9 @@ const display = {
     return () => {};
   },
   shown: () => frame,
-  draw() {
+  layout() {
     const lines = Array.from({ length: size.rows }, (_, row) => [{ text: `${frame} ${row}`.padEnd(80, '·') }]);
-    return { lines, size };
+    return { size, view: rowsOf(lines, size.columns) };
   },
 };
 

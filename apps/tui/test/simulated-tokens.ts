@@ -1,5 +1,6 @@
 // The real token servers in the simulator, with the commands of the menu and the model that the screen would have.
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Tag } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { registerKeys, registerMachine, registerRecordCodec, type RegisterProtocol } from '@synod/register';
 import { Simulation, type Flight } from '@synod/simulator';
@@ -11,7 +12,9 @@ import type { NodeCell } from '../src/model/node-cell.js';
 import { after, cluster } from './bank.js';
 import { nodeReport } from './tokens.js';
 
-type Outcome = Pick<Extract<News, { type: 'command-ended' }>, 'lines' | 'read'>;
+type Outcome = Pick<Extract<News, { type: 'command-ended' }>, 'lines' | 'read'> & { readonly tag?: Tag };
+
+const kinds = { ReadToken: 'read', WriteToken: 'write', CreateToken: 'create', DropToken: 'drop' } as const;
 
 const pool: Pick<SearchPool, 'argMin' | 'checkRange'> = {
   argMin: (name, low, high) => Promise.resolve(argMin(name, low, high)),
@@ -58,7 +61,17 @@ export class SimulatedTokens {
     const outcome = await this.#run(line.split(' ')).catch((error: unknown) => {
       if (!(error instanceof SynodError)) throw error;
     });
-    this.model = after(this.model, { type: 'command-ended', number, failed: !outcome, lines: [], ...outcome });
+    const [name, token = ''] = line.split(' ');
+    const kind = kinds[name as keyof typeof kinds];
+    const request = kind && { kind, token, tag: outcome?.tag };
+    this.model = after(this.model, {
+      type: 'command-ended',
+      number,
+      failed: !outcome,
+      lines: [],
+      read: outcome?.read,
+      request,
+    });
     this.#refresh();
     return outcome !== undefined;
   }
@@ -94,14 +107,14 @@ export class SimulatedTokens {
     const server = name === 'ReadToken' ? argument : this.#tokens.find((token) => token.id === id)!.writer;
     if (!this.isUp(server) || this.#isSilent(server, tokenKey(id))) throw new SynodError('unavailable', 'no answer');
     const manager = this.#managers.get(server)!;
-    const linesOf = ({ tag }: { readonly tag: readonly unknown[] }) => [`token ${id}  tag ${tag.join('@')}`];
+    const outcomeOf = ({ tag }: { readonly tag: Tag }): Outcome => ({ lines: [], tag });
     if (name === 'ReadToken') {
       const read = await this.#answer(manager.read(id));
-      return { lines: linesOf(read), read };
+      return { ...outcomeOf(read), read };
     }
-    if (name === 'DropToken') return { lines: linesOf(await this.#answer(manager.drop(id))) };
-    if (name === 'CreateToken') return { lines: linesOf(await this.#answer(manager.create(id))) };
-    return { lines: linesOf(await this.#answer(manager.write({ id, name: argument, domain }))) };
+    if (name === 'DropToken') return outcomeOf(await this.#answer(manager.drop(id)));
+    if (name === 'CreateToken') return outcomeOf(await this.#answer(manager.create(id)));
+    return outcomeOf(await this.#answer(manager.write({ id, name: argument, domain })));
   }
 
   /** Simulates for as long as a manager asks its machine. */

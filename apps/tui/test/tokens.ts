@@ -105,6 +105,13 @@ export function readOf(version: number): News[] {
   const read = { token: { id: '101', ...written, final: { x: 70n, hash: 6n } }, tag: [version, 'T1'] as const };
   return [
     { type: 'command-began', number: 1, line: 'ReadToken 101' },
-    { type: 'command-ended', number: 1, failed: false, lines: ['read'], read },
+    {
+      type: 'command-ended',
+      number: 1,
+      failed: false,
+      lines: ['read'],
+      read,
+      request: { kind: 'read', token: '101', tag: read.tag },
+    },
   ];
 }

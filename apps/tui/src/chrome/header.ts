@@ -1,5 +1,6 @@
-import { join, span, type Line } from '../layout/line.js';
-import { fitBoth, lineWidth } from '../layout/width.js';
+import { blank, join, span, type Line } from '../layout/line.js';
+import { barOf, type Bar } from '../layout/screen-layout.js';
+import { lineWidth } from '../layout/width.js';
 import { ledgerServers, registerNodes, registersTitle, servesLedger, topHeight, type Model } from '../model/model.js';
 import { stateOf, type ServerModel } from '../model/server-model.js';
 import { headCount } from './head-count.js';
@@ -8,7 +9,7 @@ import { headCount } from './head-count.js';
 const defaultIds = ['', 'synod', 'bank', 'tokens'];
 
 /** The whole cluster in one line: how many servers of each system are up, and how far the chain and the file are. */
-export function header(model: Model, columns: number): Line {
+export function header(model: Model, columns: number): Bar {
   const { cluster, servers, chain, plan } = model;
   const ids = cluster.split(', ').filter((id) => !defaultIds.includes(id));
   const isSealed = servers.some(({ reach, registers }) => reach === 'answers' && registers?.layoutChange === 'sealed');
@@ -26,8 +27,8 @@ export function header(model: Model, columns: number): Line {
   );
   // The state of the servers matters most, so the progress gives way to it first, and then the name.
   const left = join(name, state);
-  if (lineWidth(left) + lineWidth(right) < columns) return fitBoth(left, right, columns);
-  return lineWidth(left) <= columns ? left : state;
+  if (lineWidth(left) + lineWidth(right) < columns) return { left, right };
+  return barOf(lineWidth(left) <= columns ? left : state, blank, columns);
 }
 
 function systemCount(name: string, servers: readonly ServerModel[]): Line {

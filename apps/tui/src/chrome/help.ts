@@ -1,10 +1,12 @@
 import { blank, join, line, span, type Line } from '../layout/line.js';
+import { viewPane } from '../layout/pane.js';
+import type { PaneRegion } from '../layout/region.js';
 import { padEnd } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 import type { Binding, Place } from '../input/action.js';
 import { offeredBindings, showKey } from '../input/keymap.js';
 import type { Ui } from '../ui/ui.js';
-import { drawFrame, heading, insideFrame, type Scene } from '../views/view.js';
+import type { Scene } from '../views/view.js';
 import { views } from '../views/views.js';
 
 /** Lists the keys of this view and all commands, from the tables that define them. */
@@ -37,14 +39,13 @@ export function helpLines({ view }: Ui, scene: Scene): readonly Line[] {
 }
 
 /** The help in `rows` rows. */
-export function drawHelp(ui: Ui, scene: Scene, rows: number): Line[] {
+export function helpPane(ui: Ui, scene: Scene, rows: number): PaneRegion {
   const lines = helpLines(ui, scene);
   const page = rows - 2;
   const from = clamp(ui.helpScroll, 0, Math.max(0, lines.length - page));
   const window = { from, to: Math.min(lines.length, from + page) };
-  const size = { ...ui.size, rows };
-  const head = heading('Keys', 'Esc goes back', showWindow(window, lines.length), insideFrame(size));
-  return drawFrame([head, ...lines.slice(from, window.to)], size);
+  const head = { title: 'Keys', about: 'Esc goes back', note: showWindow(window, lines.length) };
+  return viewPane({ ...head, lines: lines.slice(from, window.to) }, { ...ui.size, rows });
 }
 
 const keyColumns = 18;

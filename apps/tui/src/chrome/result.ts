@@ -1,7 +1,9 @@
 import { clean } from '../layout/clean.js';
 import { blank, join, line, span, type Line } from '../layout/line.js';
+import { ruledPane, titleOf } from '../layout/pane.js';
+import type { PaneRegion } from '../layout/region.js';
 import { flow } from '../layout/stack.js';
-import { begin, cut, lineWidth, rule, widthOf } from '../layout/width.js';
+import { begin, cut, lineWidth, widthOf } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 import { wrap } from '../layout/wrap.js';
 import { notesNumber } from '../model/command-runs.js';
@@ -65,7 +67,7 @@ function wrapFields(text: string, columns: number): Line[] {
 }
 
 /** The result under its title, in exactly `rows` rows. */
-export function drawResult(ui: Ui, model: Model, rows: number): Line[] {
+export function resultPane(ui: Ui, model: Model, rows: number): PaneRegion {
   const run = model.runs.find(({ number }) => number === ui.result?.number);
   const lines = resultLines(ui, model, rows - 1);
   const page = rows - 1;
@@ -74,9 +76,9 @@ export function drawResult(ui: Ui, model: Model, rows: number): Line[] {
   const { sign, style } = states[run?.state ?? 'running'];
   const state = run?.number === notesNumber ? blank : join('  ', span(sign, style));
   const where = showWindow(window, lines.length);
-  const note = ` ${where === '' ? '' : `${where}, ↑↓ scroll, `}Esc closes ──`;
+  const note = ` ${where === '' ? '' : `${where}, ↑↓ scroll, `}Esc closes `;
   // A long command is cut, so that its outcome stays in sight.
-  const room = Math.max(leastCommandColumns, ui.size.columns - lineWidth(state) - widthOf(note) - 5);
-  const title = join(span('── ', 'quiet'), span(cut(clean(run?.line ?? ''), room), 'strong'), state, ' ');
-  return [rule(title, note, ui.size.columns), ...lines.slice(window.from, window.to)];
+  const room = Math.max(leastCommandColumns, ui.size.columns - lineWidth(state) - widthOf(note) - 7);
+  const title = join(titleOf(cut(clean(run?.line ?? ''), room)), state, ' ');
+  return ruledPane({ title, note, inset: 2, lines: lines.slice(window.from, window.to) }, ui.size.columns, rows);
 }

@@ -1,40 +1,47 @@
 import { letterOf } from '../input/general-keys.js';
+import { flatten } from '../layout/flatten.js';
 import { blank, line, inverse, join, span, type Line, type Size } from '../layout/line.js';
-import { fit, lineWidth } from '../layout/width.js';
+import { rowsOf, type Region } from '../layout/region.js';
+import { barOf, type ScreenLayout } from '../layout/screen-layout.js';
+import { lineWidth } from '../layout/width.js';
 import type { Commands } from '../commands.js';
 import type { Want } from '../feed.js';
 import { registersTitle, type Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
-import { nextLines, nextRows } from '../views/cluster/next-step.js';
+import { adviceOf, nextRows } from '../views/cluster/next-step.js';
 import type { Scene, ViewId } from '../views/view.js';
 import { views, viewsOf } from '../views/views.js';
 import { isTooSmall, isViewCovered, least, middleRows, resultRows } from './areas.js';
 import { commandLine } from './command-line.js';
 import { footer, longError } from './footer.js';
 import { header } from './header.js';
-import { drawHelp } from './help.js';
+import { helpPane } from './help.js';
 import { palette } from './palette.js';
-import { drawResult } from './result.js';
+import { resultPane } from './result.js';
 
 /** The whole screen: exactly as many lines as there are rows, each as wide as the terminal. */
 export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
-  const { columns, rows } = ui.size;
-  if (isTooSmall(ui.size)) {
+  return flatten(screenLayout(model, ui, commands));
+}
+
+/** The parts of the screen, which the components lay out. */
+export function screenLayout(model: Model, ui: Ui, commands: Commands): ScreenLayout {
+  const { size } = ui;
+  const { columns, rows } = size;
+  if (isTooSmall(size)) {
     const texts = [`Too small: ${columns}×${rows + 1}`, `At least ${least.columns}×${least.rows}`, 'q quits'];
-    return exactly(
-      texts.map((text) => line(text)),
-      rows,
-      columns,
-    );
+    const notice = texts.map((text) => line(text));
+    return { size, view: rowsOf(notice, columns, rows) };
   }
-  const lines = [
-    header(model, columns),
-    tabs(model, ui.view, columns),
-    ...withLongError(exactly(middle(model, ui, commands), middleRows(ui), columns), ui, commands),
-    commandLine(ui),
-    footer(ui, model, commands),
-  ];
-  return exactly(lines, rows, columns);
+  const error = ui.mode === 'command line' ? longError(ui, commands).slice(0, panelRows(ui)) : [];
+  return {
+    size,
+    header: header(model, columns),
+    tabs: tabs(model, ui.view, columns),
+    ...middle(model, ui, commands),
+    commandLine: { line: commandLine(ui), error: rowsOf(error, columns) },
+    footer: barOf(footer(ui, model, commands), blank, columns),
+  };
 }
 
 /** The data that the view needs from the feed. A covered view asks as if it were not, so that it is ready afterwards. */
@@ -43,34 +50,35 @@ export function wantOf(model: Model, ui: Ui, commands: Commands): Want | undefin
   return views[ui.view].want(model, ui.views[ui.view], size, scene);
 }
 
+type BelowView = Pick<ScreenLayout, 'result' | 'next'>;
+
 /** Everything between the tabs and the command line. */
-function middle(model: Model, ui: Ui, commands: Commands): Line[] {
-  if (ui.mode === 'help') return drawHelp(ui, { model, commands: commands.rows }, middleRows(ui));
+function middle(model: Model, ui: Ui, commands: Commands): BelowView & { readonly view: Region } {
+  if (ui.mode === 'help') return { view: helpPane(ui, { model, commands: commands.rows }, middleRows(ui)) };
   const { scene, size, below } = divide(model, ui, commands);
-  if (size.rows === 0) return below;
   const view = views[ui.view];
-  const lines = viewsOf(model).includes(ui.view)
-    ? view.draw(scene, ui.views[ui.view], size)
-    : [line(` This cluster has no ${view.needs}. c goes back.`, 'quiet')];
-  return [...exactly(lines, size.rows, size.columns), ...below];
+  const isShown = size.rows > 0 && viewsOf(model).includes(ui.view);
+  if (isShown) return { view: view.draw(scene, ui.views[ui.view], size), ...below };
+  const notice = line(` This cluster has no ${view.needs}. c goes back.`, 'quiet');
+  return { view: rowsOf([notice], size.columns, size.rows), ...below };
 }
 
-/** Draws what stands below the view: the completions or a result, and the Next line. `size` is what the view keeps. */
-function divide(model: Model, ui: Ui, commands: Commands): { scene: Scene; size: Size; below: Line[] } {
+/** What stands below the view: the completions or a result, and the Next line. `size` is what the view keeps. */
+function divide(model: Model, ui: Ui, commands: Commands): { scene: Scene; size: Size; below: BelowView } {
   const { columns } = ui.size;
   const isTyping = ui.mode === 'command line' && longError(ui, commands).length === 0;
-  let panel = isTyping ? palette(ui, commands.rows, panelRows(ui)) : [];
-  let command = panel.length > 0 ? ui.editor.text : undefined;
-  if (panel.length === 0 && resultRows(ui, model) > 0) {
-    const rows = resultRows(ui, model);
-    panel = exactly(drawResult(ui, model, rows), rows, columns);
+  let result = isTyping ? palette(ui, commands.rows, panelRows(ui)) : undefined;
+  let command = result && ui.editor.text;
+  if (!result && resultRows(ui, model) > 0) {
+    result = resultPane(ui, model, resultRows(ui, model));
     command = model.runs.find(({ number }) => number === ui.result?.number)?.line ?? '';
   }
-  const scene = { model, commands: commands.rows, command, coveredRows: panel.length };
-  const room = middleRows(ui) - panel.length;
+  const coveredRows = result?.size.rows ?? 0;
+  const scene = { model, commands: commands.rows, command, coveredRows };
+  const room = middleRows(ui) - coveredRows;
   const rows = Math.min(nextRows({ columns, rows: middleRows(ui) }), Math.floor(room / 2));
-  const next = ui.view === 'cluster' ? nextLines(scene, { columns, rows }) : [];
-  return { scene, size: { columns, rows: room - next.length }, below: [...panel, ...next] };
+  const next = ui.view === 'cluster' ? adviceOf(scene, { columns, rows }) : undefined;
+  return { scene, size: { columns, rows: room - (next?.rows ?? 0) }, below: { result, next } };
 }
 
 /** The most rows that the completions or a long error may take. */
@@ -78,27 +86,16 @@ function panelRows(ui: Ui): number {
   return Math.floor(middleRows(ui) * (2 / 3));
 }
 
-/** An error that is too long for the footer covers the lowest rows, and moves nothing. */
-function withLongError(lines: readonly Line[], ui: Ui, commands: Commands): Line[] {
-  const error = ui.mode === 'command line' ? longError(ui, commands).slice(0, panelRows(ui)) : [];
-  return [...lines.slice(0, lines.length - error.length), ...error];
-}
-
-/** Cuts or fills lines to exactly this size. */
-export function exactly(lines: readonly Line[], rows: number, columns: number): Line[] {
-  return Array.from({ length: rows }, (_, i) => fit(lines[i] ?? blank, columns));
-}
-
 /** The tabs with their letters. The current one is in brackets. In a narrow terminal, the last ones lose their names. */
-function tabs(model: Model, current: ViewId, columns: number): Line {
+function tabs(model: Model, current: ViewId, columns: number): Line[] {
   const ids = viewsOf(model);
-  const draw = (name: 'title' | 'short', named: number): Line =>
-    ids.flatMap((id, i) => {
+  const draw = (name: 'title' | 'short', named: number): Line[] =>
+    ids.map((id, i) => {
       const title = id === 'registers' ? registersTitle(model) : views[id][name];
       const label = join(span(letterOf(id), 'accent'), id === current || i < named ? ` ${title}` : '');
       return id === current ? inverse(join('[', label, ']')) : join(' ', label, ' ');
     });
   let drawn = draw('title', ids.length);
-  for (let named = ids.length; named >= 0 && lineWidth(drawn) > columns; named--) drawn = draw('short', named);
+  for (let named = ids.length; named >= 0 && lineWidth(drawn.flat()) > columns; named--) drawn = draw('short', named);
   return drawn;
 }

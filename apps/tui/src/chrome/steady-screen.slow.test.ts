@@ -115,7 +115,8 @@ test.each([2, 3, 9, 800])('at 80×24, %i tokens scroll in their pane, and move n
   expect(frames(draw(model))).toEqual(frames(draw(both)));
   expect(draw(model).split('\n').slice(0, 11)).toEqual(draw(both).split('\n').slice(0, 11));
   const atEnd = withView(newUi(small), { ...freshView, cursor: 1_000 });
-  expect(draw(model, small, atEnd)).toMatch(new RegExp(`╭─ Tokens.* of ${count}[^]*>${100 + count} `));
+  expect(draw(model)).toContain(`╭─ Tokens: 1–1 of ${count} `);
+  expect(draw(model, small, atEnd)).toContain(`>${100 + count} `);
 });
 
 test('after a refused write, the explanation gives the state of a named token', () => {

@@ -1,5 +1,7 @@
 import { expect, test } from '@jest/globals';
+import { rendered } from '../../test/ink-screen.js';
 import { KeyReader } from '../input/key-presses.js';
+import { flatten } from '../layout/flatten.js';
 import { textOf } from '../layout/line.js';
 import { lineWidth } from '../layout/width.js';
 import type { KeyRow, KvOverview } from './kv-panes.js';
@@ -49,10 +51,12 @@ function show(overview: KvOverview, keys: string, columns = 80, rows = 23) {
   });
   const size = { columns, rows };
   const unused = new KeyReader().read(keys).filter((key) => !view.press(key, overview, size));
-  const lines = view.draw(overview, events, size);
+  const layout = view.draw(overview, events, size);
   return {
-    lines,
-    text: lines.map((line) => textOf(line).trimEnd()),
+    lines: flatten(layout),
+    get text() {
+      return rendered(layout);
+    },
     controls,
     leases,
     unused: unused.map(({ name }) => name),
@@ -116,8 +120,7 @@ async function showValue(read: Promise<string>, meanwhile = '', afterwards = '')
     new KeyReader().read(keys).map((key) => view.press(key, small, size, redraw));
   await new Promise<void>((resolve) => press(`\t\r${meanwhile}`, resolve));
   press(afterwards);
-  return view
-    .draw(small, [], size)
+  return flatten(view.draw(small, [], size))
     .slice(2, 6)
     .map((line) => textOf(line).trimEnd());
 }

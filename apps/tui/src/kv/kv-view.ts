@@ -1,10 +1,11 @@
 import type { NodeId } from '@synod/kernel';
-import { exactly } from '../chrome/screen.js';
 import type { KeyPress } from '../input/key-presses.js';
 import { blank, inverse, join, line, span, type Line, type Size } from '../layout/line.js';
+import { ruledPane } from '../layout/pane.js';
+import { rowsOf, stacked, type Region } from '../layout/region.js';
+import { barOf, type Bar, type ScreenLayout } from '../layout/screen-layout.js';
 import { table } from '../layout/table.js';
 import { clock } from '../layout/text.js';
-import { fitBoth, rule } from '../layout/width.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import { wrap } from '../layout/wrap.js';
 import { header, type ReplicaEvent, type ReplicaRow } from '../replica/replica-screen.js';
@@ -65,18 +66,15 @@ export class KvView implements OverviewView<KvOverview> {
     this.#controls = controls;
   }
 
-  draw(overview: KvOverview, events: readonly ReplicaEvent[], { columns, rows }: Size): Line[] {
-    const endpoints = [...overview.clientPorts.values()].map(({ address }) => address).join(',');
-    const body =
-      this.#page?.draw(columns, Math.max(1, rows - frameRows)) ??
-      (this.#mode === 'notes'
-        ? this.#controls.notes.flatMap((note) => wrap(note, columns)).map((text) => line(text))
-        : [join(span(' endpoints ', 'quiet'), endpoints), ...this.#drawPanes(overview, columns, rows - frameRows)]);
+  draw(overview: KvOverview, events: readonly ReplicaEvent[], size: Size): ScreenLayout {
+    const { columns, rows } = size;
+    // The header, the latest event and the footer take three rows.
+    const body = stacked(this.#body(overview, size), { columns, rows: Math.max(0, rows - 3) });
     const event = events.at(-1);
     const status = event ? join(span(` ${clock(event.timeMs)}  `, 'quiet'), event.text) : blank;
     const problem = overview.problem === undefined ? blank : line(` ${overview.problem} `, 'warn');
-    const top = exactly([header(overview, columns), ...body], Math.max(1, rows - 2), columns);
-    return exactly([...top, join(problem, status), this.#footer(columns)], rows, columns);
+    const view = stacked([body, rowsOf([join(problem, status)], columns)], { columns, rows: body.size.rows + 1 });
+    return { size, header: header(overview, columns), view, footer: this.#footer(columns) };
   }
 
   press({ name, text }: KeyPress, overview: KvOverview, { columns, rows }: Size, redraw?: () => void): boolean {
@@ -133,10 +131,22 @@ export class KvView implements OverviewView<KvOverview> {
     });
   }
 
-  #drawPanes(overview: KvOverview, width: number, room: number): Line[] {
+  /** The page or the notes that are open, or else the endpoints and the panes. */
+  #body(overview: KvOverview, { columns, rows }: Size): Region[] {
+    if (this.#page) return [this.#page.draw(columns, Math.max(1, rows - frameRows))];
+    if (this.#mode === 'notes') {
+      const notes = this.#controls.notes.flatMap((note) => wrap(note, columns)).map((text) => line(text));
+      return [rowsOf(notes, columns)];
+    }
+    const addresses = [...overview.clientPorts.values()].map(({ address }) => address);
+    const endpoints = join(span(' endpoints ', 'quiet'), addresses.join(','));
+    return [rowsOf([endpoints], columns), ...this.#panes(overview, columns, rows - frameRows)];
+  }
+
+  #panes(overview: KvOverview, width: number, room: number): Region[] {
     const lists = this.#lists(overview);
     const heights = heightsOf(lists, this.#focus, room);
-    return panes.flatMap((pane, i) => {
+    return panes.map((pane, i) => {
       const [list, height, { cursor, filter }, hasFocus] = [
         lists[i]!,
         heights[i]!,
@@ -159,20 +169,20 @@ export class KvView implements OverviewView<KvOverview> {
       const lines = (shown.length === 0 ? [] : table(pane.columns(width, overview), cells, width - 2)).map((drawn, n) =>
         hasFocus && window.from + n - 1 === selected && n > 0 ? inverse(join('› ', drawn)) : join('  ', drawn),
       );
-      return [rule(title, '', width), ...lines].slice(0, height);
+      return ruledPane({ title, lines }, width, Math.min(height, lines.length + 1));
     });
   }
 
-  #footer(width: number): Line {
+  #footer(width: number): Bar {
     const hints = (...texts: string[]): Line =>
       texts.flatMap((text) => join(' ', span(text.split(' ')[0]!, 'accent'), `${text.slice(text.indexOf(' '))} `));
     if (this.#mode === 'filter') {
-      return fitBoth(line(` /${this.#places[this.#focus]!.filter}▏`), hints('Enter keep', 'Esc clear'), width);
+      return barOf(line(` /${this.#places[this.#focus]!.filter}▏`), hints('Enter keep', 'Esc clear'), width);
     }
-    if (this.#page) return fitBoth(hints('Esc back', '↑↓ scroll'), hints('q quit'), width);
-    if (this.#mode === 'notes') return fitBoth(hints('Esc back'), hints('q quit'), width);
+    if (this.#page) return barOf(hints('Esc back', '↑↓ scroll'), hints('q quit'), width);
+    if (this.#mode === 'notes') return barOf(hints('Esc back'), hints('q quit'), width);
     const own = this.#canControl ? ['x kill', 'r restart'] : panes[this.#focus] === keyPane ? ['Enter value'] : [];
-    return fitBoth(hints('Tab pane', ...own, '↑↓ select', '/ filter', 'c connect'), hints('? help', 'q quit'), width);
+    return barOf(hints('Tab pane', ...own, '↑↓ select', '/ filter', 'c connect'), hints('? help', 'q quit'), width);
   }
 }
 

@@ -1,6 +1,8 @@
 import { clean } from '../layout/clean.js';
-import { line, type Line } from '../layout/line.js';
-import { rule, widthOf } from '../layout/width.js';
+import { line } from '../layout/line.js';
+import { ruledPane } from '../layout/pane.js';
+import type { PaneRegion } from '../layout/region.js';
+import { widthOf } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 
 /** A text of any length under a title, which scrolls. */
@@ -20,12 +22,13 @@ export class TextPage {
   }
 
   /** The title, and up to `height` rows. */
-  draw(width: number, height: number): Line[] {
+  draw(width: number, height: number): PaneRegion {
     this.scroll(0, width, height);
     const rows = this.#rows(width);
     const shown = rows.slice(this.#top, this.#top + height);
     const place = showWindow({ from: this.#top, to: this.#top + shown.length }, rows.length);
-    return [rule(line(` ${this.#title} `, 'accent'), place && ` ${place} `, width), ...shown.map((row) => line(row))];
+    const title = line(` ${this.#title} `, 'accent');
+    return ruledPane({ title, note: place && ` ${place} `, lines: shown.map((row) => line(row)) }, width);
   }
 
   #rows(width: number): readonly string[] {

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { histogram } from './histogram.js';
 import { line, textOf } from './line.js';
 import { bar, sparkline } from './sparkline.js';
-import { beside, stack } from './stack.js';
+import { beside } from './stack.js';
 import { ms, showBallot } from './text.js';
 import { showWindow, windowAround, windowUpTo } from './window.js';
 import { wrap } from './wrap.js';
@@ -88,15 +88,6 @@ test('text that is broken loses nothing but the spaces where it is broken', () =
   expect(wrap('S1 → S3', 5)).toEqual(['S1 →', 'S3']);
   expect(wrap('日本語', 5)).toEqual(['日本', '語']);
   expect(wrap('日本', 1)).toEqual(['日', '本']);
-});
-
-test('sections stand apart while there is room', () => {
-  const sections = [[line('a')], [], [line('b')], [line('c')]];
-  const drawn = (rows: number) => stack(sections, rows).map((one) => textOf(one));
-  expect(drawn(9)).toEqual(['a', '', 'b', '', 'c']);
-  expect(drawn(4)).toEqual(['a', '', 'b', 'c']);
-  expect(drawn(3)).toEqual(['a', 'b', 'c']);
-  expect(drawn(2)).toEqual(['a', 'b']);
 });
 
 test('two blocks stand side by side, also of different heights', () => {

@@ -43,6 +43,14 @@ export function inverse(spans: Line): Line {
   return spans.map(({ style, ...one }) => ({ ...one, style: style === 'quiet' ? undefined : style, inverse: true }));
 }
 
+/** Without the spaces at the end, as far as they have no style. */
+export function trimEnd(spans: Line): Line {
+  const isPlain = (one: Span): boolean => !one.style && !one.inverse;
+  const kept = spans.slice(0, spans.findLastIndex((one) => !isPlain(one) || /[^ ]/.test(one.text)) + 1);
+  const last = kept.at(-1);
+  return last && isPlain(last) ? kept.with(-1, { text: last.text.trimEnd() }) : kept;
+}
+
 /** The text alone. */
 export function textOf(spans: Line): string {
   return spans.map(({ text }) => text).join('');

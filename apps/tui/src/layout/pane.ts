@@ -1,20 +1,22 @@
 import { blank, join, line, span, type Line, type Size } from './line.js';
-import { cut, fit, rule } from './width.js';
+import { rowsOf, stacked, type Border, type Outline, type PaneRegion } from './region.js';
+import { cut, fit, lineWidth, widthOf } from './width.js';
 
-/** A titled region of the screen. */
-export interface Pane {
+/** What a pane says, before it has a border and a place. */
+export interface PaneContent {
   readonly title: string;
   /** The idea of the pane in a few words. It follows the title. */
-  readonly about?: string;
-  /** Which part of a list is visible, if it scrolls. */
+  readonly about?: string | Line;
+  /** Which part of a list is visible, if it scrolls. It takes the place of `about`. */
   readonly position?: string;
-  readonly lines: readonly Line[];
+  /** A remark at the right of the upper edge. */
+  readonly note?: string;
   /** A remark in the lower edge of the frame. */
   readonly remark?: string;
+  readonly lines: readonly Line[];
+  /** A pane within this one, below its lines. */
+  readonly detail?: PaneRegion | undefined;
 }
-
-/** A full frame, or only a rule above the pane, which saves a row. */
-export type Border = 'frame' | 'rule';
 
 /** The room that each border takes. Both leave the same columns, so that a pane loses none when it gains its frame. */
 export const borderSizes: Readonly<Record<Border, Size>> = {
@@ -27,23 +29,61 @@ export function insideOf({ columns, rows }: Size, border: Border): Size {
   return { columns: columns - borderSizes[border].columns, rows: Math.max(0, rows - borderSizes[border].rows) };
 }
 
-/** Draws a pane in exactly this size. */
-export function drawPane({ title, about, position, lines, remark }: Pane, border: Border, size: Size): Line[] {
-  const inside = insideOf(size, border);
-  const body = Array.from({ length: inside.rows }, (_, i) => fit(lines[i] ?? blank, inside.columns));
-  const addition = position || about;
-  const label = join(edge('─ '), span(title, 'strong'), addition ? `: ${addition} ` : ' ');
-  if (border === 'rule') return [rule(label, '', size.columns), ...body];
-
-  const width = size.columns - 2;
-  const lowerLabel = remark ? edge(`─ ${cut(remark, width - 3)} `) : blank;
-  return [
-    join(edge('╭'), rule(label, '', width), edge('╮')),
-    ...body.map((row) => join(edge('│'), row, edge(' │'))),
-    join(edge('╰'), rule(lowerLabel, '', width), edge('╯')),
-  ];
+/** The length of the upper and the lower edge, without the corners. */
+export function edgeColumns({ border, size }: Pick<Outline, 'border' | 'size'>): number {
+  return border === 'frame' ? size.columns - 2 : size.columns;
 }
 
-function edge(text: string): Line {
-  return line(text, 'quiet');
+/** A pane of exactly this size. */
+export function paneOf(content: PaneContent, border: Border, size: Size): PaneRegion {
+  const { title, about, position, remark, lines, detail } = content;
+  const inside = insideOf(size, border);
+  const text = rowsOf(lines, inside.columns);
+  const body = stacked(detail ? [text, detail] : [text], inside);
+  const remarkText = remark && border === 'frame' ? ` ${cut(remark, size.columns - 5)} ` : '';
+  const labels = { title: join(titleOf(title, position || about), ' '), note: blank, remark: quiet(remarkText) };
+  return fitLabels({ kind: 'pane', size, border, inset: 1, ...labels, body });
+}
+
+/** The frame of a view that is one pane. Its `about` is cut to make room for its note. */
+export function viewPane(content: PaneContent, size: Size): PaneRegion {
+  const { title, about, note } = content;
+  const { columns } = insideOf(size, 'frame');
+  const noteLabel = quiet(note ? ` ${cut(note, columns - widthOf(title) - 10)} ` : '');
+  const room = columns - 2 - (note ? lineWidth(noteLabel) + 1 : 0);
+  const label = titleOf(title, about);
+  const titleLabel = join(lineWidth(label) > room ? fit(label, room) : label, ' ');
+  return { ...paneOf(content, 'frame', size), title: titleLabel, note: noteLabel };
+}
+
+interface RuledContent {
+  readonly title: Line;
+  readonly note?: string;
+  readonly inset?: number;
+  readonly lines: readonly Line[];
+}
+
+/** A pane below a rule, whose lines have its whole width. */
+export function ruledPane(content: RuledContent, columns: number, rows = content.lines.length + 1): PaneRegion {
+  const { title, note = '', inset = 0, lines } = content;
+  const labels = { title, note: quiet(note), remark: blank };
+  const body = rowsOf(lines, columns, rows - 1);
+  return fitLabels({ kind: 'pane', size: { columns, rows }, border: 'rule', inset, ...labels, body });
+}
+
+/** ` Bank: consensus only when money is short` */
+export function titleOf(title: string, about?: string | Line): Line {
+  return join(quiet(' '), span(title, 'strong'), about ? join(': ', about) : blank);
+}
+
+function quiet(text: string): Line {
+  return text === '' ? blank : line(text, 'quiet');
+}
+
+/** If the labels would hide the whole upper edge, the title gets all of it. */
+function fitLabels(pane: PaneRegion): PaneRegion {
+  const { title, note, inset } = pane;
+  const room = edgeColumns(pane) - inset;
+  const needed = lineWidth(title) + (note.length > 0 ? lineWidth(note) + inset : 0);
+  return needed < room ? pane : { ...pane, title: fit(title, room), note: blank };
 }

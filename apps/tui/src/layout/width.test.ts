@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { join, line, span, textOf } from './line.js';
-import { cut, fit, fitBoth, lineWidth, rule, widthOf } from './width.js';
+import { barOf } from './screen-layout.js';
+import { cut, fit, lineWidth, widthOf } from './width.js';
 
 test.each([
   ['abc', 3],
@@ -35,12 +36,11 @@ describe('a line fits', () => {
   test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13, 40])('%i columns exactly', (width) => {
     expect(lineWidth(fit(long, width))).toBe(width);
     expect(lineWidth(fit(long, width, 'right'))).toBe(width);
-    expect(lineWidth(fitBoth(long, line(' 1 of 9'), width))).toBe(width);
-    expect(lineWidth(rule(long, ' end ──', width))).toBe(width);
+    expect(lineWidth(Object.values(barOf(long, line(' 1 of 9'), width)).flat())).toBeLessThanOrEqual(width);
   });
 
   test('and what is left out shows', () => {
     expect(textOf(fit(long, 6))).toBe('abc日…');
-    expect(textOf(fitBoth(long, line('end'), 8))).toBe('abc …end');
+    expect(textOf(Object.values(barOf(long, line('end'), 8)).flat())).toBe('abc …end');
   });
 });

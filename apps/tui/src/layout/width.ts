@@ -32,12 +32,6 @@ export function fit(line: Line, width: number, align: 'left' | 'right' = 'left')
   return align === 'left' ? [...line, space] : [space, ...line];
 }
 
-/** A line of exactly `width` columns that ends with `right`. `left` is cut to fit. */
-export function fitBoth(left: Line, right: Line, width: number): Line {
-  const room = width - lineWidth(right);
-  return room > 0 ? [...fit(left, room), ...right] : fit(right, width);
-}
-
 /** The longest beginning of at most `width` columns. */
 export function begin(text: string, width: number): string {
   if (ascii.test(text)) return text.slice(0, width);
@@ -63,6 +57,13 @@ export function end(text: string, width: number): string {
   return text.slice(from);
 }
 
+/** Leaves out the characters that take no column and belong to no other character. Escape sequences stay. */
+export function withoutInvisible(text: string): string {
+  if (!/[\p{Mark}\p{Format}\p{Default_Ignorable_Code_Point}]/u.test(text)) return text;
+  const characters = Array.from(graphemes.segment(text), ({ segment }) => segment);
+  return characters.filter((character) => character === '\u001b' || widthOf(character) > 0).join('');
+}
+
 function cutLine(line: Line, width: number): Line {
   const kept: Span[] = [];
   let rest = Math.max(0, width - 1);
@@ -74,10 +75,4 @@ function cutLine(line: Line, width: number): Line {
   }
   // A character of two columns may not have fitted into the last one.
   return width <= 0 ? [] : [...kept, { text: ' '.repeat(rest) + '…' }];
-}
-
-/** A horizontal rule between two labels. */
-export function rule(left: Line, right: string, width: number): Line {
-  const room = width - lineWidth(left) - widthOf(right);
-  return room > 0 ? [...left, { text: `${'─'.repeat(room)}${right}`, style: 'quiet' }] : fit(left, width);
 }

@@ -1,3 +1,5 @@
+import type { TokenRequest } from '../commands.js';
+
 const keptRuns = 50;
 
 /** An entered command and its result. */
@@ -9,6 +11,8 @@ export interface CommandRun {
   readonly state: 'running' | 'done' | 'failed';
   /** Its output. */
   readonly lines: readonly string[];
+  /** @internal What it has asked of a token. It is known once the command has ended. */
+  readonly request?: TokenRequest | undefined;
 }
 
 /** The notes of the start are shown like the result of a command that precedes the first. */
@@ -25,8 +29,7 @@ export function beginRun(runs: readonly CommandRun[], number: number, line: stri
 export function endRun(
   runs: readonly CommandRun[],
   number: number,
-  state: CommandRun['state'],
-  lines: readonly string[],
+  end: Pick<CommandRun, 'state' | 'lines' | 'request'>,
 ): readonly CommandRun[] {
-  return runs.map((run) => (run.number === number ? { ...run, state, lines } : run));
+  return runs.map((run) => (run.number === number ? { ...run, ...end } : run));
 }

@@ -2,6 +2,7 @@ import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@syn
 import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import type { LedgerBlock, LocalLog, Movement, ServerReport } from '@synod/ledger';
 import type { RegisterLayout, RegisterReport, TokenRead } from '@synod/client';
+import type { TokenRequest } from '../commands.js';
 import type { NodeCell } from './node-cell.js';
 import type { BalancePage, Reach } from './server-model.js';
 import type { Plan, TransferRow } from './sets.js';
@@ -74,5 +75,7 @@ export type News =
       readonly failed: boolean;
       /** @internal */
       readonly read?: TokenRead | undefined;
+      /** @internal */
+      readonly request?: TokenRequest | undefined;
       readonly lines: readonly string[];
     };

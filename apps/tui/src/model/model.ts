@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { RegisterLayout, TokenRead } from '@synod/client';
+import type { RegisterLayout, Tag, TokenRead } from '@synod/client';
 import { emptyChain, type Chain } from './chain.js';
 import type { CommandRun } from './command-runs.js';
 import { emptyEventLog, type EventLog } from './event-log.js';
@@ -36,6 +36,10 @@ export interface Model {
   readonly reads?: ReadonlyMap<string, TokenRead>;
   /** @internal */
   readonly tour?: TourStage;
+  /** @internal Whether the last write of the tour's token has succeeded, and its writer has run ever since. */
+  readonly isTourWriterReady?: boolean;
+  /** @internal For each key, the highest tag that a majority is known to have held. */
+  readonly confirmed?: ReadonlyMap<string, Tag>;
 }
 
 /** The stages of the tour of the token manager. The Next line leads the user through them in order. */

@@ -8,8 +8,9 @@ import { addRate } from './rates.js';
 import { addToRounds } from './rounds.js';
 import { newServer, stateOf, type ServerModel } from './server-model.js';
 import { beginSet, decide } from './sets.js';
-import { tourStage } from './token-tour.js';
+import { tourAfterCommand, tourStage, tourWriter } from './token-tour.js';
 import { addChange, addMessages } from './trace.js';
+import { confirmedByCommand, confirmedByCopies } from './uncertainty.js';
 
 /** The model after an input. The cost depends on the change, not on the model's size. Unknown servers are ignored. */
 export function reduce(model: Model, { timeMs, news }: Input): Model {
@@ -66,7 +67,7 @@ function apply(model: Model, timeMs: number, news: News): Model {
         cells: new Map(news.cells.map((cell) => [cell.key, cell])),
         inspected: news.inspected && new Set(news.inspected),
       }));
-      return { ...changed, tour: tourStage(changed) };
+      return { ...changed, confirmed: confirmedByCopies(changed, news.cells), tour: tourStage(changed) };
     }
     case 'event':
       return { ...model, eventLog: addEvent(model.eventLog, news.event, news.missed) };
@@ -95,10 +96,10 @@ function apply(model: Model, timeMs: number, news: News): Model {
     case 'command-began':
       return { ...model, runs: beginRun(model.runs, news.number, news.line) };
     case 'command-ended': {
-      const { number, failed, lines, read } = news;
-      const runs = endRun(model.runs, number, failed ? 'failed' : 'done', lines);
+      const { number, failed, lines, read, request } = news;
+      const runs = endRun(model.runs, number, { state: failed ? 'failed' : 'done', lines, request });
       const ended = { ...model, runs, ...(read && { reads: new Map(model.reads).set(read.token.id, read) }) };
-      return { ...ended, tour: tourStage(ended, read) };
+      return { ...ended, confirmed: confirmedByCommand(model, request), ...tourAfterCommand(ended, request) };
     }
   }
 }
@@ -128,5 +129,6 @@ function change(
   // A server that is up when first seen has not changed state.
   const isSame = state === stateOf(before) || (before.reach === 'unknown' && state === 'up');
   const trace = isSame ? model.trace : addChange(model.trace, { timeUs: timeMs * 1000, server: id, state });
-  return { ...model, servers: model.servers.with(index, after), trace };
+  const changed = { ...model, servers: model.servers.with(index, after), trace };
+  return state === 'down' && id === tourWriter(model) ? { ...changed, isTourWriterReady: false } : changed;
 }

@@ -105,7 +105,8 @@ function standingOf(
   return compareTags(cell.tag, newest.tag) === 0 ? 'newest' : 'behind';
 }
 
-function silentAbout(server: ServerModel, key: string): ReplicaCell['silent'] {
+/** The phases in which a server sends nothing about a key. Without a key, only a silence about all keys counts. */
+export function silentAbout(server: ServerModel, key?: string): ReplicaCell['silent'] {
   const found = silencesOf(server).filter((one) => one.active && (one.key ?? key) === key);
   if (found.length === 0) return undefined;
   const phases = new Set(found.map(({ phase }) => phase ?? 'both'));
@@ -135,7 +136,7 @@ function rank(pattern: string): number {
   return pattern.endsWith('*') ? pattern.length : Number.MAX_SAFE_INTEGER;
 }
 
-function compareTags([a, writerA]: Tag, [b, writerB]: Tag): number {
+export function compareTags([a, writerA]: Tag, [b, writerB]: Tag): number {
   return a - b || compareNatural(writerA, writerB);
 }
 

@@ -1,20 +1,45 @@
 // A write that has failed may have reached a minority of the copies. A read then returns its value or the one before,
 // depending on which servers it asks. Once a read has met the newer value, it writes that to a majority.
+//
+// What a majority has held can never be taken back. The model remembers it, because the copies may go out of sight:
+// after T1, T2 and T3 have confirmed a write, a silence of T2 and T3 hides their copies, but they still hold them.
+import type { Tag } from '@synod/client';
 import { quorumSize } from '@synod/kernel';
-import type { CommandRun } from './command-runs.js';
-import { isAvailable, type RegisterRow } from './register-rows.js';
+import type { TokenRequest } from '../commands.js';
+import type { Model } from './model.js';
+import type { NodeCell } from './node-cell.js';
+import { compareTags, isAvailable, placeOf, registerKeyOf, registerRow, type RegisterRow } from './register-rows.js';
 
-/** Whether no majority is known to hold the newest value. */
-export function isUncertain(row: RegisterRow, runs: readonly CommandRun[]): boolean {
-  const { newest, replicas, agreeing } = row;
-  if (!newest) return false;
+/** Whether no majority is known to have held the newest value. */
+export function isUncertain(row: RegisterRow, { confirmed }: Model): boolean {
+  const { key, newest, replicas, agreeing } = row;
+  const known = confirmed?.get(key);
+  if (!newest || (known && compareTags(known, newest.tag) === 0)) return false;
   const beingFetched = replicas.filter((replica) => replica.standing === 'unknown' && isAvailable(replica));
-  return agreeing + beingFetched.length < quorumSize(replicas.length) && !hasConfirmed(runs.at(-1), row);
+  return agreeing + beingFetched.length < quorumSize(replicas.length);
 }
 
-/** Copies are fetched one by one, so a command can report the newest tag before a majority is seen to hold it. */
-function hasConfirmed(run: CommandRun | undefined, { token, newest }: RegisterRow): boolean {
-  if (run?.state !== 'done' || token === undefined) return false;
-  const isAboutToken = /^\w+Token\s/i.test(run.line) && run.line.split(/\s+/)[1] === token;
-  return isAboutToken && run.lines.some((text) => text.includes(`tag ${newest?.tag.join('@')}`));
+/** The confirmed tags after a server has reported these cells. */
+export function confirmedByCopies(model: Model, cells: readonly NodeCell[]): Model['confirmed'] {
+  const { servers, layout } = model;
+  const confirmed = new Map(model.confirmed);
+  for (const cell of cells) {
+    // Without its place in the layout, the size of a register's majority is unknown.
+    if (!isNewer(cell.tag, confirmed.get(cell.key)) || !placeOf(cell.key, layout)) continue;
+    const { replicas } = registerRow(cell, servers, layout);
+    const holders = replicas.filter((replica) => replica.cell && compareTags(replica.cell.tag, cell.tag) === 0);
+    if (holders.length >= quorumSize(replicas.length)) confirmed.set(cell.key, cell.tag);
+  }
+  return confirmed;
+}
+
+/** Copies are fetched one by one, so a command can report a tag before a majority is seen to hold it. */
+export function confirmedByCommand({ confirmed }: Model, request: TokenRequest | undefined): Model['confirmed'] {
+  if (!request?.tag) return confirmed;
+  const key = registerKeyOf(request.token);
+  return isNewer(request.tag, confirmed?.get(key)) ? new Map(confirmed).set(key, request.tag) : confirmed;
+}
+
+function isNewer(tag: Tag, known: Tag | undefined): boolean {
+  return known === undefined || compareTags(tag, known) > 0;
 }

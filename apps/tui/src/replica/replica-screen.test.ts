@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { textOf } from '../layout/line.js';
+import { rendered } from '../../test/ink-screen.js';
 import { replicaScreen, type ReplicaOverview, type ReplicaRow } from './replica-screen.js';
 
 const snapshot = { height: 1000, index: 4000, bytes: 1536 };
@@ -19,7 +19,7 @@ const overview: ReplicaOverview = { cluster: 'words', leader: 'S1', hasMajority:
 const events = ['first', 'second', 'third'].map((text) => ({ timeMs: new Date(2020, 0, 1, 12).getTime(), text }));
 
 function draw(shown: ReplicaOverview, columns: number, rows: number): string[] {
-  return replicaScreen(shown, events, { columns, rows }).map((line) => textOf(line).trimEnd());
+  return rendered(replicaScreen(shown, events, { columns, rows }));
 }
 
 test('shows the leader, the members and the latest events that fit', () => {

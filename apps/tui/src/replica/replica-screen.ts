@@ -1,12 +1,12 @@
 import type { NodeId } from '@synod/kernel';
 import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import { headCount } from '../chrome/head-count.js';
-import { exactly } from '../chrome/screen.js';
 import { blank, join, line, span, type Line, type Size, type Style } from '../layout/line.js';
-import { stack } from '../layout/stack.js';
+import { ruledPane } from '../layout/pane.js';
+import { rowsOf, stacked } from '../layout/region.js';
+import { barOf, type Bar, type ScreenLayout } from '../layout/screen-layout.js';
 import { table, type Column } from '../layout/table.js';
 import { clock } from '../layout/text.js';
-import { fitBoth, rule } from '../layout/width.js';
 import { buildCells, buildColumns } from '../views/build-columns.js';
 import { stateSigns } from '../views/server-sign.js';
 
@@ -56,8 +56,8 @@ const signs: Readonly<Record<ReplicaRow['state'], { readonly sign: string; reado
   unreachable: stateSigns.silent,
 };
 
-/** Renders the whole screen: the members, and as many of the latest events as fit below them. */
-export function replicaScreen(overview: ReplicaOverview, events: readonly ReplicaEvent[], size: Size): Line[] {
+/** The whole screen: the members, and as many of the latest events as fit below them. */
+export function replicaScreen(overview: ReplicaOverview, events: readonly ReplicaEvent[], size: Size): ScreenLayout {
   const rows = size.rows - 1;
   const room = Math.max(1, rows - 2);
   const { members } = overview;
@@ -73,14 +73,19 @@ export function replicaScreen(overview: ReplicaOverview, events: readonly Replic
   // The header, the rule and two blank lines take four rows.
   const latest = events.slice(Math.max(0, events.length - (rows - memberLines.length - 4)));
   const eventLines = latest.map(({ timeMs, text }) => join(span(`${clock(timeMs)}  `, 'quiet'), text));
-  const log = latest.length === 0 ? [] : [rule(line('Events '), '', size.columns), ...eventLines];
-  const body = stack([[header(overview, size.columns)], memberLines, log], rows);
-  const footer = join(' ', span('q', 'accent'), ' quit');
-  return exactly([...Array.from({ length: rows }, (_, i) => body[i] ?? blank), footer], size.rows, size.columns);
+  const list = rowsOf(memberLines, size.columns);
+  const gap = rowsOf([], size.columns, memberLines.length + 1 < rows ? 1 : 0);
+  const log = latest.length === 0 ? [] : [gap, ruledPane({ title: line('Events '), lines: eventLines }, size.columns)];
+  return {
+    size,
+    header: rows > 0 ? header(overview, size.columns) : undefined,
+    view: stacked([gap, list, ...log], { ...size, rows: Math.max(0, rows - 1) }),
+    footer: barOf(join(' ', span('q', 'accent'), ' quit'), blank, size.columns),
+  };
 }
 
 /** The cluster's name, how many members are up, and the leader. */
-export function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Line {
+export function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Bar {
   const left = join(
     span(' Synod ', 'strong'),
     span(`${cluster} `, 'quiet'),
@@ -89,7 +94,7 @@ export function header({ cluster, leader, hasMajority, members }: ReplicaOvervie
   const leadership = leader === undefined ? line('no leader ', 'warn') : line(`▸ ${leader} leads `, 'accent');
   const problem = members.every(({ state }) => state === 'down') ? 'no server responds' : 'no majority';
   const right = hasMajority ? leadership : line(`✗ ${problem} `, 'bad');
-  return fitBoth(left, join(' ', right), width);
+  return barOf(left, join(' ', right), width);
 }
 
 /** The cells `server`, `address`, `role` and `state`. */

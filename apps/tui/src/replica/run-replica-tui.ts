@@ -1,6 +1,7 @@
 import type { Display } from '../display.js';
 import type { KeyPress } from '../input/key-presses.js';
-import type { Line, Size } from '../layout/line.js';
+import type { Size } from '../layout/line.js';
+import type { ScreenLayout } from '../layout/screen-layout.js';
 import { runDisplay, type TerminalOptions } from '../terminal.js';
 import { replicaScreen, type ReplicaEvent, type ReplicaOverview } from './replica-screen.js';
 
@@ -22,7 +23,7 @@ export interface ReplicaTuiOptions<Overview = ReplicaOverview> extends TerminalO
 
 /** How an overview is drawn, and what keys do with it. */
 export interface OverviewView<Overview> {
-  draw(overview: Overview, events: readonly ReplicaEvent[], size: Size): Line[];
+  draw(overview: Overview, events: readonly ReplicaEvent[], size: Size): ScreenLayout;
   /** Returns true if it has used the key. Otherwise `q` quits. `redraw` is for a change that comes later. */
   press?(key: KeyPress, overview: Overview, size: Size, redraw: () => void): boolean;
 }
@@ -81,9 +82,9 @@ class OverviewDisplay<Overview> implements Display {
     for await (const { overview, changes } of updates) this.#show({ overview }, changes);
   }
 
-  draw(): ReturnType<Display['draw']> {
+  layout(): ScreenLayout {
     const { overview, events, size } = this.#shown;
-    return { lines: this.#view.draw(overview, events, size), size };
+    return this.#view.draw(overview, events, size);
   }
 
   press(key: KeyPress): void {

@@ -1,41 +1,44 @@
 import { showTransfer, type LedgerBlock } from '@synod/ledger';
 import { inverse, join, line, span, type Line, type Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { table, type Column } from '../layout/table.js';
 import { count, showBallot } from '../layout/text.js';
 import { clamp, showWindow, windowAround, windowUpTo, type Window } from '../layout/window.js';
 import type { BlockSummary } from '../model/chain.js';
 import { ledgerServers, topHeight, type Model } from '../model/model.js';
-import { heading, moveCursor, moveTail, pointer, type View, type ViewState } from './view.js';
+import { moveCursor, moveTail, pointer, type PaneView, type ViewState } from './view.js';
 
 /** The chain, newest block last; an opened block shows who contributed what. */
-export const blocksView: View = {
+export const blocksView: PaneView = {
   id: 'blocks',
   title: 'Blocks',
   short: 'Blocks',
   needs: 'bank',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     if (state.isOpen) return drawBlock(model, state, size);
     const top = topHeight(model);
     const window = windowOf(model, state, size);
-    const head = heading(
-      'Blocks',
-      `${count(top, 'block')}, newest last; Enter opens one`,
-      showWindow(window, top),
-      size,
-    );
+    const about = `${count(top, 'block')}, newest last; Enter opens one`;
+    const head = { title: 'Blocks', about, note: showWindow(window, top) };
     const forks = model.chain.forks.map(({ height, server, hash, known }) =>
       line(`✗ FORK at block ${height}: ${server} has ${hash.slice(0, 16)}…, others ${known.slice(0, 16)}…`, 'bad'),
     );
     if (top === 0)
-      return [head, line('  No blocks yet. The first is created when an account runs short of funds.', 'quiet')];
+      return {
+        ...head,
+        lines: [line('  No blocks yet. The first is created when an account runs short of funds.', 'quiet')],
+      };
     const selected = selectedHeight(model, state);
     const rows = Array.from({ length: window.to - window.from }, (_, i) => {
       const height = window.from + i + 1;
       return drawRow(height, model.chain.blocks.at(height - 1), height === selected, model);
     });
     const lines = table(columns, rows, size.columns);
-    return [head, ...forks, ...lines.map((one, i) => (i === selected - window.from ? inverse(one) : one))];
+    return {
+      ...head,
+      lines: [...forks, ...lines.map((one, i) => (i === selected - window.from ? inverse(one) : one))],
+    };
   },
 
   move(model, state, motion) {
@@ -80,7 +83,7 @@ function selectedHeight(model: Model, { cursor }: ViewState): number {
 
 function windowOf(model: Model, state: ViewState, { rows }: Size): Window {
   const top = topHeight(model);
-  const height = rows - 2 - model.chain.forks.length;
+  const height = rows - 1 - model.chain.forks.length;
   if (state.cursor === undefined) return windowUpTo(top - 1, top, height);
   return windowAround(selectedHeight(model, state) - 1, top, height);
 }
@@ -106,12 +109,12 @@ function showContributions({ contributions }: BlockSummary): string {
   return contributions.map(({ owner, transfers }) => `${owner} ${transfers}`).join(', ');
 }
 
-function drawBlock(model: Model, state: ViewState, size: Size): Line[] {
+function drawBlock(model: Model, state: ViewState, size: Size): PaneContent {
   const height = selectedHeight(model, state);
   const block = model.chain.blocks.at(height - 1);
   const entries = model.chain.entries.get(height);
-  const head = (note: string) => heading(`Block ${height}`, 'Esc goes back to the chain', note, size);
-  if (!block || !entries) return [head(''), line('  … loading', 'quiet')];
+  const head = { title: `Block ${height}`, about: 'Esc goes back to the chain' };
+  if (!block || !entries) return { ...head, lines: [line('  … loading', 'quiet')] };
   const about = [
     join('  hash     ', span(block.hash, 'quiet')),
     join('  previous ', span(block.previous, 'quiet')),
@@ -120,7 +123,7 @@ function drawBlock(model: Model, state: ViewState, size: Size): Line[] {
       ? [join(`  ${block.change.server} replaced: disk ${block.change.disk} at ${block.change.address}`)]
       : []),
   ];
-  const window = windowAround(state.left, entries.length, size.rows - 2 - about.length);
+  const window = windowAround(state.left, entries.length, size.rows - 1 - about.length);
   const rows = entries.slice(window.from, window.to).map(drawEntry);
   const lines = table(
     [
@@ -132,7 +135,7 @@ function drawBlock(model: Model, state: ViewState, size: Size): Line[] {
     rows,
     size.columns,
   );
-  return [head(showWindow(window, entries.length)), ...about, ...lines];
+  return { ...head, note: showWindow(window, entries.length), lines: [...about, ...lines] };
 }
 
 function drawEntry({ owner, sequence, value }: LedgerBlock['entries'][number]): Line[] {

@@ -1,28 +1,29 @@
 import type { NodeId, ServerEvent } from '@synod/kernel';
-import { line, type Line, type Size } from '../layout/line.js';
+import { line, type Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { count } from '../layout/text.js';
 import type { Sequence } from '../model/sequence.js';
 import { eventLine, isRoutineCall, levels, reportersIn } from './event-line.js';
-import { heading, matches, showFilter, type Motion, type View, type ViewState } from './view.js';
+import { matches, showFilter, type Motion, type PaneView, type ViewState } from './view.js';
 
 /** What happened on all servers, merged by time, the newest last. */
-export const eventsView: View = {
+export const eventsView: PaneView = {
   id: 'events',
   title: 'Events',
   short: 'Events',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     const { events } = model.eventLog;
-    const shown = backwards(events, state, lastSeen(events, state), size.rows - 1).reverse();
+    const shown = backwards(events, state, lastSeen(events, state), size.rows).reverse();
     const about =
       `${state.server ?? 'all servers'}, ${state.level === 'debug' ? 'all levels' : `${state.level} and above`}` +
       showFilter(state);
     const note = state.cursor === undefined ? '► following' : `‖ paused, ${count(events.length, 'event')}; f follows`;
-    const head = heading('Events', about, note, size);
+    const head = { title: 'Events', about, note };
     if (shown.length === 0)
-      return [head, line(events.length === 0 ? '  No events yet.' : '  No matching events.', 'quiet')];
+      return { ...head, lines: [line(events.length === 0 ? '  No events yet.' : '  No matching events.', 'quiet')] };
     const rows = shown.map((index) => events.at(index)!);
-    return [head, ...rows.map((event) => eventLine(event, serversOf(event, events, state), size.columns))];
+    return { ...head, lines: rows.map((event) => eventLine(event, serversOf(event, events, state), size.columns)) };
   },
 
   move(model, state, motion, size) {
@@ -62,9 +63,13 @@ function lastSeen(events: Sequence<ServerEvent>, { cursor }: ViewState): number 
 }
 
 /** The last visible event after a motion; undefined to follow the newest. */
-function moved(events: Sequence<ServerEvent>, state: ViewState, motion: Motion, { rows }: Size): number | undefined {
+function moved(
+  events: Sequence<ServerEvent>,
+  state: ViewState,
+  motion: Motion,
+  { rows: page }: Size,
+): number | undefined {
   if (motion === 'last') return undefined;
-  const page = rows - 1;
   const last = lastSeen(events, state);
   const named = (index: number | undefined) => (index === undefined ? state.cursor : index + events.dropped);
   if (motion === 'first') return named(backwards(events, state, events.length - 1, events.length).at(-page));

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { after, freshBank } from '../../test/bank.js';
 import { textOf } from '../layout/line.js';
+import { titleOf } from '../layout/pane.js';
 import type { Model } from '../model/model.js';
 import { ledgerView } from './ledger.js';
 import { freshView, type ViewState } from './view.js';
@@ -19,7 +20,8 @@ function withPage(first: number): Model {
 }
 
 function draw(model: Model, state: ViewState): string {
-  return ledgerView.draw({ model, commands: [] }, state, size).map(textOf).join('\n');
+  const { title, about, note, lines } = ledgerView.draw({ model, commands: [] }, state, size);
+  return [`${textOf(titleOf(title, about))} ${note}`, ...lines.map(textOf)].join('\n');
 }
 
 test('of many accounts only the page with the cursor is fetched, and a filter finds any by its whole name', () => {

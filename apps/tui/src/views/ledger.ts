@@ -1,6 +1,7 @@
 import type { AccountBalance, BalanceMap } from '@synod/ledger';
 import { accountsPerPage } from '../feed.js';
 import { inverse, line, textOf, type Line, type Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
@@ -9,30 +10,26 @@ import { ledgerServers, type Model } from '../model/model.js';
 import type { BalancePage, ServerModel } from '../model/server-model.js';
 import { showServer } from './server-sign.js';
 import { drawStatement, lastScroll } from './statement.js';
-import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
+import { matches, moveCursor, pointer, showFilter, type PaneView, type ViewState } from './view.js';
 
 /** Every account as every server knows it. What differs from the longest chain is marked. */
-export const ledgerView: View = {
+export const ledgerView: PaneView = {
   id: 'ledger',
   title: 'Ledger',
   short: 'Ledger',
   needs: 'bank',
 
-  draw({ model }, state, size: Size): Line[] {
+  draw({ model }, state, size: Size): PaneContent {
     const { rows, after, cursor, length, total, isLoaded } = listOf(model, state);
     if (state.isOpen && rows[cursor]) return drawStatement(model, rows[cursor], state.left, size);
-    const window = windowAround(cursor, rows.length, size.rows - 3);
+    const window = windowAround(cursor, rows.length, size.rows - 2);
     const searched =
       state.filter !== '' && total > accountsPerPage ? ` in the first ${accountsPerPage}, or a whole name` : '';
     const about = `${count(total, 'account')} as each server knows them${showFilter(state)}${searched}`;
-    const head = heading(
-      'Ledger',
-      about,
-      showWindow({ from: after + window.from, to: after + window.to }, length),
-      size,
-    );
-    if (!isLoaded) return [head, line('  Loading balances …', 'quiet')];
-    if (rows.length === 0) return [head, line('  No matching accounts. Esc clears the filter.', 'quiet')];
+    const note = showWindow({ from: after + window.from, to: after + window.to }, length);
+    const head = { title: 'Ledger', about, note };
+    if (!isLoaded) return { ...head, lines: [line('  Loading balances …', 'quiet')] };
+    if (rows.length === 0) return { ...head, lines: [line('  No matching accounts. Esc clears the filter.', 'quiet')] };
     // Columns that do not fit are dropped from the right. The arrow keys scroll to them.
     const all = ledgerServers(model);
     const servers = all.slice(clamp(state.left, 0, all.length - 1));
@@ -40,11 +37,11 @@ export const ledgerView: View = {
       .slice(window.from, window.to)
       .map((row, i) => drawRow(row, window.from + i === cursor, model, servers));
     const lines = table(columnsFor(servers), drawn, size.columns);
-    return [
-      head,
+    const body = [
       ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)),
       line(' [ ] on its home server, minus local log   ▼ less, ▲ more than committed', 'quiet'),
     ];
+    return { ...head, lines: body };
   },
 
   move(model, state, motion, size) {

@@ -2,6 +2,7 @@ import { showTransfer, type Transfer } from '@synod/ledger';
 import { pendingReasons } from '@synod/ledger/internal/pending-reasons';
 import { clean } from '../layout/clean.js';
 import { line, type Line } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { showWindow, windowUpTo, type Window } from '../layout/window.js';
@@ -9,7 +10,7 @@ import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
 import { ledgerServers, type Model } from '../model/model.js';
 import { stateOf, type ServerModel } from '../model/server-model.js';
-import { heading, matches, moveTail, showFilter, type View, type ViewState } from './view.js';
+import { matches, moveTail, showFilter, type PaneView, type ViewState } from './view.js';
 
 /** A transfer that is in a server's local log or queue, and in no block. */
 interface LogRow {
@@ -22,32 +23,35 @@ interface LogRow {
 }
 
 /** The local logs of all servers and what is pending, the newest last. */
-export const logView: View = {
+export const logView: PaneView = {
   id: 'log',
   title: 'Log',
   short: 'Log',
   needs: 'bank',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     const rows = rowsOf(model.servers, state);
     const reasons = reasonsIn(model);
     const reasonAt = (index: number): Line[] => reasonLines(reasons.get(rows[index]!.value) ?? '', size.columns);
     const selected = state.cursor ?? rows.length - 1;
-    const height = size.rows - 2;
+    const height = size.rows - 1;
     const window = fitted(windowUpTo(selected, rows.length, height), selected, height, (i) => 1 + reasonAt(i).length);
     const pending = rows.filter(({ sequence }) => sequence === undefined).length;
     const about =
       `${state.server ?? 'all servers'}: ${count(rows.length - pending, 'transfer')} in local logs, ` +
       `${pending} pending${showFilter(state)}`;
-    const head = heading('Log', about, showWindow(window, rows.length), size);
+    const head = { title: 'Log', about, note: showWindow(window, rows.length) };
     if (rows.length === 0) {
       const areAllKnown = ledgerServers(model).every(({ log, reach }) => log && reach === 'answers');
       const isEmpty = state.filter === '' && state.server === undefined && areAllKnown;
-      return [head, line(isEmpty ? '  Empty: every transfer is in a block.' : '  Nothing to show.', 'quiet')];
+      return {
+        ...head,
+        lines: [line(isEmpty ? '  Empty: every transfer is in a block.' : '  Nothing to show.', 'quiet')],
+      };
     }
     const shown = rows.slice(window.from, window.to);
     const [titles, ...lines] = table(columns, shown.map(drawRow), size.columns);
-    return [head, titles!, ...lines.flatMap((one, i) => [one, ...reasonAt(window.from + i)])];
+    return { ...head, lines: [titles!, ...lines.flatMap((one, i) => [one, ...reasonAt(window.from + i)])] };
   },
 
   move(model, state, motion) {

@@ -1,5 +1,6 @@
 import type { MethodStats, PerformanceReport } from '@synod/kernel';
 import { join, line, span, type Line, type Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { histogram } from '../layout/histogram.js';
 import { bar, sparkline } from '../layout/sparkline.js';
 import { beside } from '../layout/stack.js';
@@ -10,27 +11,27 @@ import { clamp, showWindow, windowAround } from '../layout/window.js';
 import type { Model } from '../model/model.js';
 import type { ServerModel } from '../model/server-model.js';
 import { showServer, showState } from './server-sign.js';
-import { heading, moveCursor, type View, type ViewState } from './view.js';
+import { moveCursor, type PaneView, type ViewState } from './view.js';
 
 /** What one server measured: its RPC methods, its requests, and how long the last ones took. */
-export const performanceView: View = {
+export const performanceView: PaneView = {
   id: 'performance',
   title: 'Performance',
   short: 'Perf',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     const server = serverIn(model, state);
-    if (!server) return [heading('Performance', 'no server yet', '', size)];
+    if (!server) return { title: 'Performance', about: 'no server yet', lines: [] };
     const about = join(span(server.id, 'strong'), '  ', showState(server), span('  s: next server', 'quiet'));
     const { performance } = server;
     if (!performance) {
       const why = server.reach === 'answers' ? '… loading' : 'No stats: they are not stored on disk.';
-      return [heading('Performance', about, '', size), line(`  ${why}`, 'quiet')];
+      return { title: 'Performance', about, lines: [line(`  ${why}`, 'quiet')] };
     }
     // A low terminal has room only for the chosen server.
     const overview = serverTable(size.rows - model.servers.length >= leastStatsRows ? model.servers : [server], size);
-    const [head = [], ...stats] = drawStats(performance, state, { ...size, rows: size.rows - overview.length }, about);
-    return [head, ...stats, ...overview];
+    const stats = drawStats(performance, state, { ...size, rows: size.rows - overview.length }, about);
+    return { ...stats, lines: [...stats.lines, ...overview] };
   },
 
   move(model, state, motion) {
@@ -44,8 +45,8 @@ export const performanceView: View = {
   },
 };
 
-const leastStatsRows = 24;
-const leastRowsBesideHistogram = 5;
+const leastStatsRows = 23;
+const leastRowsBesideHistogram = 4;
 
 const serverColumns: readonly Column[] = [
   { title: '  server' },
@@ -73,7 +74,7 @@ function serverTable(servers: readonly ServerModel[], { columns: width }: Size):
   return table(serverColumns, rows, width);
 }
 
-function drawStats(report: PerformanceReport, state: ViewState, size: Size, about: Line): Line[] {
+function drawStats(report: PerformanceReport, state: ViewState, size: Size, about: Line): PaneContent {
   const { requests, writes, loopDelayMs } = report;
   const methods = methodsOf(report);
   const summary = [
@@ -91,17 +92,14 @@ function drawStats(report: PerformanceReport, state: ViewState, size: Size, abou
   const allBuckets = drawHistogram(report, histogramColumns);
   // In a low terminal, the histogram gives way to the table of methods.
   const buckets = isWide || size.rows - allBuckets.length >= leastRowsBesideHistogram ? allBuckets : [];
-  const room = size.rows - 1 - summary.length - (isWide ? 0 : buckets.length);
+  const room = size.rows - summary.length - (isWide ? 0 : buckets.length);
   const window = windowAround(clamp(state.cursor ?? 0, 0, methods.length), methods.length, Math.max(1, room - 1));
   const width = isWide ? size.columns - histogramColumns - 2 : size.columns;
   const most = Math.max(...methods.map(({ p99Ms }) => p99Ms), 0);
   const rows = methods.slice(window.from, window.to).map((method) => drawMethod(method, most));
   const calls = methods.length === 0 ? [line('  No calls yet.', 'quiet')] : table(columns, rows, width);
-  return [
-    heading('Performance', about, showWindow(window, methods.length), size),
-    ...summary,
-    ...(isWide ? beside(calls, buckets, width + 2) : [...calls, ...buckets]),
-  ];
+  const lines = [...summary, ...(isWide ? beside(calls, buckets, width + 2) : [...calls, ...buckets])];
+  return { title: 'Performance', about, note: showWindow(window, methods.length), lines };
 }
 
 const barWidth = 14;

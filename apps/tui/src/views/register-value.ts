@@ -5,12 +5,12 @@ import type { RegisterRow } from '../model/register-rows.js';
 import { isUncertain } from '../model/uncertainty.js';
 
 /** The newest value that any replica holds. Of a token, that is its name and its domain. */
-export function showValue(row: RegisterRow, { runs }: Model): Line {
+export function showValue(row: RegisterRow, model: Model): Line {
   const { newest, token, replicas } = row;
   if (!newest) return line(replicas.some(({ standing }) => standing === 'empty') ? 'never written' : '?', 'quiet');
   const absence = token === undefined ? '∅ deleted' : '∅ dropped';
   // The mark comes first, because a long value is cut.
-  if (isUncertain(row, runs)) return line(`uncertain: ${newest.written?.name ?? newest.value ?? absence}`, 'warn');
+  if (isUncertain(row, model)) return line(`uncertain: ${newest.written?.name ?? newest.value ?? absence}`, 'warn');
   if (newest.value === undefined) return line(absence, 'quiet');
   if (!newest.written) return line(newest.value);
   return line(`${newest.written.name} ${showDomain(newest.written.domain)}`);

@@ -1,9 +1,10 @@
 import type { Hashed } from '@synod/client';
 import { clean } from '../layout/clean.js';
 import { blank, inverse, join, line, span, type Line, type Size } from '../layout/line.js';
+import { ruledPane, titleOf, type PaneContent } from '../layout/pane.js';
+import type { PaneRegion } from '../layout/region.js';
 import { table, wrappingTable, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
-import { rule } from '../layout/width.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import {
   registerNames,
@@ -17,30 +18,32 @@ import { latest } from '../model/latest.js';
 import { registersTitle, serverOf, type Model } from '../model/model.js';
 import { showDomain, showValue } from './register-value.js';
 import { showState, stateWidth } from './server-sign.js';
-import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
+import { matches, moveCursor, pointer, showFilter, type PaneView, type ViewState } from './view.js';
 
 /** Every token and register: what it holds, since when, and which replicas agree. */
-export const registersView: View = {
+export const registersView: PaneView = {
   id: 'registers',
   title: 'Tokens',
   short: 'Tokens',
   needs: 'tokens',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     const names = namesOf(model, state);
     const cursor = clamp(state.cursor ?? 0, 0, Math.max(0, names.length - 1));
     const selected = names[cursor];
-    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), model, size) : [];
-    const window = windowAround(cursor, names.length, Math.max(1, size.rows - 2 - detail.length));
+    const detail = selected ? detailPane(registerRow(selected, model.servers, model.layout), model, size) : undefined;
+    // A blank line stands between the list and the detail.
+    const listRows = size.rows - (detail ? detail.size.rows + 1 : 0);
+    const window = windowAround(cursor, names.length, Math.max(1, listRows - 1));
     const tokens = names.filter(({ token }) => token !== undefined).length;
     const about = `${count(tokens, 'token')}, ${count(names.length - tokens, 'register')}${showFilter(state)}`;
-    const head = heading(registersTitle(model), about, showWindow(window, names.length), size);
-    if (names.length === 0) return [head, line('  Nothing to show.', 'quiet')];
+    const head = { title: registersTitle(model), about, note: showWindow(window, names.length) };
+    if (names.length === 0) return { ...head, lines: [line('  Nothing to show.', 'quiet')] };
     const rows = names.slice(window.from, window.to).map((name) => registerRow(name, model.servers, model.layout));
     const cells = rows.map((row, i) => drawRow(row, model, window.from + i === cursor));
-    const { header, blocks } = wrappingTable(columns, cells, { ...size, rows: size.rows - 1 - detail.length });
+    const { header, blocks } = wrappingTable(columns, cells, { ...size, rows: listRows });
     const lines = blocks.flatMap((block, i) => (window.from + i === cursor ? block.map(inverse) : block));
-    return [head, header, ...lines, ...detail].slice(0, size.rows);
+    return { ...head, lines: [header, ...lines, blank], detail };
   },
 
   move(model, state, motion) {
@@ -84,9 +87,9 @@ function showAgreement(replicas: readonly ReplicaCell[], agreeing: number): Line
 }
 
 /** The selected token or register: its parts, and then a row for each of its servers. */
-function drawDetail(row: RegisterRow, model: Model, { columns: width, rows }: Size): Line[] {
+function detailPane(row: RegisterRow, model: Model, { columns: width, rows }: Size): PaneRegion {
   const { key, token, writer, replicas } = row;
-  const title = join(span('─ ', 'quiet'), span(token === undefined ? key : `token ${token}`, 'strong'), ' ');
+  const title = join(titleOf(token === undefined ? key : `token ${token}`), ' ');
   const labelWidth = ' partial  '.length;
   const parts = partsOf(row, model).flatMap(([label, text]) => {
     return wrap(clean(text), width - labelWidth).map((part, i) => {
@@ -100,9 +103,9 @@ function drawDetail(row: RegisterRow, model: Model, { columns: width, rows }: Si
     join(showCopy(replica), showSilence(replica)),
   ]);
   const copies = table(replicaColumns, cells, width);
-  // In a low terminal, the parts give way to the copies, and to the heading, header and row of the list.
-  const room = Math.max(0, rows - copies.length - 5);
-  return [blank, rule(title, '', width), ...parts.slice(0, room), ...copies];
+  // In a low terminal, the parts give way to the copies, and to the header and one row of the list.
+  const room = Math.max(0, rows - copies.length - 4);
+  return ruledPane({ title, inset: 1, lines: [...parts.slice(0, room), ...copies] }, width);
 }
 
 const replicaColumns: readonly Column[] = [

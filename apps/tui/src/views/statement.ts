@@ -1,10 +1,10 @@
 import type { AccountBalance, Movement } from '@synod/ledger';
 import { line, type Line, type Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { clamp, showWindow } from '../layout/window.js';
 import { serverOf, type Model } from '../model/model.js';
-import { heading } from './view.js';
 
 const columns: readonly Column[] = [
   { title: 'number', align: 'right', priority: 2 },
@@ -18,29 +18,37 @@ const columns: readonly Column[] = [
 ];
 
 /** The latest movements of an account, newest first. `scrolled`: how many are above the screen. */
-export function drawStatement(model: Model, { account, home }: AccountBalance, scrolled: number, size: Size): Line[] {
+export function drawStatement(
+  model: Model,
+  { account, home }: AccountBalance,
+  scrolled: number,
+  size: Size,
+): PaneContent {
   const { movements, problem } =
     model.statement?.account === account ? model.statement : { movements: undefined, problem: '' };
-  const head = (about: string, note = ''): Line =>
-    heading(`Statement of ${account}`, `${about}  Esc: back`, note, size);
-  if (problem !== '') return [head(`from ${home}`), line(`  ${problem}`, 'warn')];
+  const head = (about: string, note = '') => ({ title: `Statement of ${account}`, about: `${about}  Esc: back`, note });
+  if (problem !== '') return { ...head(`from ${home}`), lines: [line(`  ${problem}`, 'warn')] };
   if (!movements) {
     const isUp = serverOf(model, home)?.reach === 'answers';
-    return [head(`from ${home}`), line(isUp ? '  Loading …' : `  Waiting for its home, ${home} …`, 'quiet')];
+    return {
+      ...head(`from ${home}`),
+      lines: [line(isUp ? '  Loading …' : `  Waiting for its home, ${home} …`, 'quiet')],
+    };
   }
   const total = movements.at(-1)?.number ?? 0;
   const warnings = drawWarnings(model);
-  if (total === 0) return [head(`from ${home}`), ...warnings, line('  No committed movements yet.', 'quiet')];
+  if (total === 0)
+    return { ...head(`from ${home}`), lines: [...warnings, line('  No committed movements yet.', 'quiet')] };
   const from = clamp(scrolled, 0, lastScroll(model, size));
-  const shown = movements.toReversed().slice(from, from + size.rows - 2 - warnings.length);
+  const shown = movements.toReversed().slice(from, from + size.rows - 1 - warnings.length);
   const about = `${movements.length < total ? `${movements.length} of ` : ''}${count(total, 'movement')}, newest first`;
   const note = showWindow({ from, to: from + shown.length }, movements.length);
-  return [head(about, note), ...warnings, ...table(columns, shown.map(drawMovement), size.columns)];
+  return { ...head(about, note), lines: [...warnings, ...table(columns, shown.map(drawMovement), size.columns)] };
 }
 
 /** How far the statement can be scrolled. */
 export function lastScroll(model: Model, { rows }: Size): number {
-  return Math.max(0, (model.statement?.movements.length ?? 0) - (rows - 2 - drawWarnings(model).length));
+  return Math.max(0, (model.statement?.movements.length ?? 0) - (rows - 1 - drawWarnings(model).length));
 }
 
 function drawWarnings({ statement }: Model): Line[] {

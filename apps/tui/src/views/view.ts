@@ -1,9 +1,9 @@
 import type { EventLevel, NodeId } from '@synod/kernel';
 import type { CommandRow } from '../commands.js';
 import { clamp } from '../layout/window.js';
-import { cut, fit, lineWidth, rule, widthOf } from '../layout/width.js';
-import { blank, join, span, type Line, type Size } from '../layout/line.js';
-import { drawPane } from '../layout/pane.js';
+import type { Size } from '../layout/line.js';
+import type { PaneContent } from '../layout/pane.js';
+import type { Region } from '../layout/region.js';
 import { commandNamed } from '../input/completion.js';
 import { registerNodes, type Model } from '../model/model.js';
 import type { RegisterName } from '../model/register-rows.js';
@@ -87,8 +87,8 @@ export interface View {
   readonly short: string;
   /** The system without which the view has nothing to show. */
   readonly needs?: System;
-  /** At most `size.rows` lines. */
-  draw(scene: Scene, state: ViewState, size: Size): Line[];
+  /** What the view shows, as a region of exactly this size. */
+  draw(scene: Scene, state: ViewState, size: Size): Region;
   /** The state after a motion. */
   move(model: Model, state: ViewState, motion: Motion, size: Size): ViewState;
   /** The state in which the selected row is opened; undefined if there is none. Default: `isOpen` is set. */
@@ -101,23 +101,9 @@ export interface View {
   want(model: Model, state: ViewState, size: Size, scene?: Scene): Want | undefined;
 }
 
-/** The first line of a view, which becomes the top of its frame: what it shows, and how much of that is on the screen. */
-export function heading(title: string, about: string | Line, note: string, { columns }: Size): Line {
-  const label = join(span('─ ', 'quiet'), span(title, 'strong'), ': ', about);
-  const ending = note === '' ? '' : ` ${cut(note, columns - widthOf(title) - 10)} ─`;
-  const room = columns - widthOf(ending) - 1;
-  return rule(join(lineWidth(label) > room ? fit(label, room) : label, ' '), ending, columns + 1);
-}
-
-/** The room inside a view's frame. Its first row is the heading. */
-export function insideFrame({ columns, rows }: Size): Size {
-  return { columns: columns - 3, rows: Math.max(1, rows - 1) };
-}
-
-/** Draws a frame around lines that begin with a `heading`, in exactly this size. */
-export function drawFrame([head = blank, ...lines]: readonly Line[], size: Size): Line[] {
-  const drawn = drawPane({ title: '', lines }, 'frame', size);
-  return drawn.with(0, join(span('╭', 'quiet'), head, span('╮', 'quiet'))).slice(0, size.rows);
+/** A view that is one pane. Each `size` that it gets is the room inside its frame. */
+export interface PaneView extends Omit<View, 'draw'> {
+  draw(scene: Scene, state: ViewState, size: Size): PaneContent;
 }
 
 /** `  filter "s1"`, or nothing. */

@@ -1,3 +1,4 @@
+import { insideOf, viewPane } from '../layout/pane.js';
 import { ledgerServers, registerNodes, type Model } from '../model/model.js';
 import { blocksView } from './blocks.js';
 import { clusterView } from './cluster/cluster.js';
@@ -7,15 +8,15 @@ import { logView } from './log.js';
 import { performanceView } from './performance.js';
 import { registersView } from './registers.js';
 import { timelineView } from './timeline/timeline.js';
-import { drawFrame, insideFrame, viewIds, type View, type ViewId } from './view.js';
+import { viewIds, type PaneView, type View, type ViewId } from './view.js';
 
 /** Puts a view that is one pane into a frame. */
-function framed(view: View): View {
+function framed(view: PaneView): View {
   return {
     ...view,
-    draw: (scene, state, size) => drawFrame(view.draw(scene, state, insideFrame(size)), size),
-    move: (model, state, motion, size) => view.move(model, state, motion, insideFrame(size)),
-    want: (model, state, size, scene) => view.want(model, state, insideFrame(size), scene),
+    draw: (scene, state, size) => viewPane(view.draw(scene, state, insideOf(size, 'frame')), size),
+    move: (model, state, motion, size) => view.move(model, state, motion, insideOf(size, 'frame')),
+    want: (model, state, size, scene) => view.want(model, state, insideOf(size, 'frame'), scene),
   };
 }
 

@@ -9,7 +9,7 @@ import { awaitSearch, reading, readingAt, writing, type SearchingRequest } from 
 import type { RegisterReport, TokenRead } from '@synod/transport/client';
 import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
-import type { SearchControl } from './search-control.js';
+import { reported, type SearchControl } from './search-control.js';
 import type { Facts, PerformanceFacts } from './facts.js';
 import type { RegisterNames } from './known-names.js';
 import { RegisterPreview } from './register-preview.js';
@@ -108,31 +108,35 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
 
   /** Without a `reader`, the client chooses one, and tries others if it fails. */
   async read(id: string, reader?: NodeId, control?: SearchControl): Promise<Facts> {
-    const { token, tag } = await (reader === undefined
-      ? search('read', reading(this.#cluster.client.token(id)), control)
-      : this.#readAt(id, reader, control));
+    const { token, tag } = await reported({ kind: 'read', token: id }, control, () =>
+      reader === undefined
+        ? search('read', reading(this.#cluster.client.token(id)), control)
+        : this.#readAt(id, reader, control),
+    );
     control?.onRead?.({ token, tag });
     return { kind: 'token', ...tokenAnswer(token, tag) };
   }
 
   async write(id: string, name: string, domain: Domain, control?: SearchControl): Promise<Facts> {
-    const { partial, tag } = await search('write', writing(this.#atWriter(id), { name, domain }), control);
+    const { partial, tag } = await reported({ kind: 'write', token: id }, control, () =>
+      search('write', writing(this.#atWriter(id), { name, domain }), control),
+    );
     return { kind: 'token', ...tokenAnswer({ id, name, domain, partial }, tag) };
   }
 
   /** Re-creates a dropped token, or adds a new one to the scheme of `--tokens`. */
-  async create(id: string): Promise<Facts> {
+  async create(id: string, control?: SearchControl): Promise<Facts> {
     if (this.#scheme?.lacks(id)) {
       this.forecast.create(id);
       const writer = await this.#scheme.add(id);
       return said(`token ${shownName(id)} was added to the scheme: ${writer} writes it, and the others read it.`);
     }
-    const { tag } = await this.#atWriter(id).create();
+    const { tag } = await reported({ kind: 'create', token: id }, control, () => this.#atWriter(id).create());
     return { kind: 'token-created', id, tag };
   }
 
-  async drop(id: string): Promise<Facts> {
-    const { tag } = await this.#atWriter(id).drop();
+  async drop(id: string, control?: SearchControl): Promise<Facts> {
+    const { tag } = await reported({ kind: 'drop', token: id }, control, () => this.#atWriter(id).drop());
     return { kind: 'token-dropped', id, tag };
   }
 

@@ -7,4 +7,25 @@ export interface SearchControl {
   readonly signal?: AbortSignal;
   /** @internal Receives the result of a read. No server stores the final state that its search has found. */
   readonly onRead?: (read: TokenRead) => void;
+  /** @internal Receives a request for a token when it begins, and again with its tag if it succeeds. */
+  readonly onRequest?: (request: TokenRequest) => void;
+}
+
+/** @internal */
+export interface TokenRequest {
+  readonly kind: 'read' | 'write' | 'create' | 'drop';
+  readonly token: string;
+  readonly tag?: TokenRead['tag'];
+}
+
+/** @internal Sends a request for a token, and tells the front end about it. */
+export async function reported<Answer extends Pick<TokenRead, 'tag'>>(
+  request: TokenRequest,
+  control: SearchControl | undefined,
+  send: () => Promise<Answer>,
+): Promise<Answer> {
+  control?.onRequest?.(request);
+  const answer = await send();
+  control?.onRequest?.({ ...request, tag: answer.tag });
+  return answer;
 }

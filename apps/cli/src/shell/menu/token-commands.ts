@@ -52,7 +52,7 @@ export const tokenCommands: readonly Command[] = [
     arguments: [{ ...token, mayBeNew: true }],
     summary: 're-create a dropped token, or add one to the scheme of --tokens',
     forecast: ({ registers }, [id]) => registers.forecast.create(id),
-    run: ({ registers }, [id]) => registers.create(id),
+    run: ({ registers }, [id], { search }) => registers.create(id, search),
   }),
   command({
     number: undefined,
@@ -61,7 +61,7 @@ export const tokenCommands: readonly Command[] = [
     arguments: [token],
     summary: 'drop a token, deleting its name and state',
     forecast: ({ registers }, [id]) => registers.forecast.drop(id),
-    run: ({ registers }, [id]) => registers.drop(id),
+    run: ({ registers }, [id], { search }) => registers.drop(id, search),
   }),
   command({
     number: undefined,

@@ -129,5 +129,9 @@ test('a long write reports its search, and has an unknown outcome if it is cance
   const search = { signal: cancel.signal, onProgress: (line: string) => cancel.abort(line) };
   const outcome = await terminal.run('WriteToken 101 big 0 9999999 10000000', search);
   expect(cancel.signal.reason).toMatch(/^searching 9,999,999 numbers/);
-  expect(outcome).toEqual({ failed: true, lines: [expect.stringContaining('its outcome is unknown')] });
+  expect(outcome).toEqual({
+    failed: true,
+    lines: [expect.stringContaining('its outcome is unknown')],
+    request: { kind: 'write', token: '101' },
+  });
 });

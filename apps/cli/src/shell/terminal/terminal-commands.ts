@@ -31,12 +31,17 @@ export class TerminalCommands implements Commands {
   async run(line: string, search?: SearchControl): Promise<CommandOutcome> {
     const output: (readonly string[])[] = [];
     let read: CommandOutcome['read'];
-    const control: SearchControl | undefined = search && { ...search, onRead: (result) => (read = result) };
+    let request: CommandOutcome['request'];
+    const control: SearchControl | undefined = search && {
+      ...search,
+      onRead: (result) => (read = result),
+      onRequest: (latest) => (request = latest),
+    };
     const failed = await this.#take(line, (lines) => output.push(lines), control);
     const lines = output.flat().map(escapeControls);
     // Log in one write, so that the output of concurrent commands does not interleave.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
-    return { failed, lines, read };
+    return { failed, lines, read, request };
   }
 
   async #take(line: string, print: PrintLines, search: SearchControl | undefined): Promise<boolean> {

@@ -6,6 +6,7 @@ import { drawIndex, seededRandom } from '@synod/simulator';
 import { rowsWithTokens } from '../../../test/commands.js';
 import { SimulatedTokens } from '../../../test/simulated-tokens.js';
 import { textOf } from '../../layout/line.js';
+import type { Model } from '../../model/model.js';
 import { registerRow } from '../../model/register-rows.js';
 import { showValue } from '../register-value.js';
 import { nextStep } from './next-step.js';
@@ -38,6 +39,7 @@ const isConnected = ({ cluster, target, isDone }: Followed) => isDone && !cluste
 const promises: Readonly<Record<string, (followed: Followed) => boolean>> = {
   'for a token': hasWritten,
   'to write without it': hasWritten,
+  'to let it learn the tag': hasWritten,
   'to see a write fail': ({ isDone }) => !isDone,
   'to lose a token server': hasCrashed,
   'to lose another': hasCrashed,
@@ -133,6 +135,42 @@ test('the tour ends with a write that fails, and a read that settles it', async 
     'restarts it',
     'to settle it on the newer value',
   ]);
+});
+
+test('the tour has its last lesson wherever the writer was restarted on the way', async () => {
+  const tour = await follow(new SimulatedTokens(['T1', 'T2', 'T3'], 1));
+  for (let steps = 0; steps <= tour.indexOf('to see a write fail'); steps++) {
+    const cluster = new SimulatedTokens(['T1', 'T2', 'T3'], 1);
+    for (let step = 0; step < steps; step++) await cluster.type(adviceOf(cluster)!.line);
+    await cluster.type('CrashServer T1');
+    await cluster.type('RestartServer T1');
+    expect([steps, (await follow(cluster)).at(-1)]).toEqual([steps, 'to settle it on the newer value']);
+  }
+});
+
+async function afterTyping(...lines: readonly string[]): Promise<SimulatedTokens> {
+  const cluster = new SimulatedTokens(['T1', 'T2', 'T3'], 1);
+  for (const line of lines) await cluster.type(line);
+  return cluster;
+}
+
+test('a confirmed value stays certain during a silence, and a write that fails in it is marked', async () => {
+  const cluster = await afterTyping('WriteToken 101 abc', 'Silence T2', 'Silence T3');
+  const valueIn = (model: Model) =>
+    textOf(showValue(registerRow(tokensOf(model.layout)[0]!, model.servers, model.layout), model));
+  expect(valueIn(cluster.model)).toMatch(/^abc/);
+  await cluster.type('WriteToken 101 lost');
+  expect(valueIn(cluster.model)).toBe('uncertain: lost');
+});
+
+test.each([
+  ['Silence T2', 'Silence T3'],
+  ['Silence T2 101', 'Silence T3 101'],
+  ['CrashServer T2', 'Silence T3'],
+  ['Disconnect T2', 'Silence T3'],
+])('the Next line says that the majority is gone after %s and %s', async (first, second) => {
+  const { model } = await afterTyping('WriteToken 101 abc', first, second);
+  expect(nextStep({ model, commands: rowsWithTokens }).why).toContain('no majority is left');
 });
 
 test.each([

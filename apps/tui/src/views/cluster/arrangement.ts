@@ -1,11 +1,13 @@
-// Shares out the rows of the first view. The result depends on the terminal's size and on how many servers and tokens
-// there are, but never on their states, so nothing moves while the cluster works.
+// Shares out the rows of the first view. The result depends on the terminal's size, on the subject, and on how many
+// servers and tokens there are, but never on their states, so nothing moves while the cluster works.
 import type { Size } from '../../layout/line.js';
-import { borderSizes, insideOf, type Border } from '../../layout/pane.js';
+import { borderSizes, insideOf } from '../../layout/pane.js';
+import type { Border } from '../../layout/region.js';
 import { ledgerServers, registerNodes, type Model } from '../../model/model.js';
 import { systemOfCommand, type Scene, type System } from '../view.js';
 import { bankRows } from './bank-pane.js';
 import { menuRowsFor, rowsWithArguments } from './menu.js';
+import type { Selection } from './selection.js';
 import { tokenRows } from './token-pane.js';
 
 /** A terminal at least this wide has room for all columns of two panes side by side. */
@@ -32,18 +34,22 @@ interface Arrangement {
 /**
  * Further rows go to the systems, the menu, the frames, the rest of long lists and the activity, in this order, and
  * none takes a row back. A command's result takes the room of the menu, and then that of the system that it is not about.
+ * While a token is the subject, the menu also gives way to tokens that would be out of sight.
  */
-export function arrange(scene: Scene, selected: System, size: Size): Arrangement {
+export function arrange(scene: Scene, selection: Selection, size: Size): Arrangement {
   const { model, commands, command, coveredRows = 0 } = scene;
   const all = (['bank', 'tokens'] as const).filter((system) => serversOf(system, model) > 0);
-  const focus = systemOfCommand(command ?? '', model, commands) ?? selected;
+  const focus = systemOfCommand(command ?? '', model, commands) ?? selection.system;
   const focused = all.length > 1 ? [focus] : all;
   const uncoveredRows = size.rows + coveredRows;
   const systems = uncoveredRows < leastRowsForBoth ? focused : all;
 
   const needs = needsOf(systems, model, size.columns);
   const first = Math.min(needs.leastLines, firstLines);
-  const menuLines = menuRowsFor(commands, insideOf(size, 'frame').columns);
+  const wantedMenuLines = menuRowsFor(commands, insideOf(size, 'frame').columns);
+  const rowsForAll = needs.lines + wantedMenuLines + (needs.stacked + 1) * borderSizes.frame.rows;
+  const wouldTokensScroll = needs.lines > needs.leastLines && rowsForAll > uncoveredRows;
+  const menuLines = command === undefined && wouldTokensScroll && isAboutToken(scene, selection) ? 0 : wantedMenuLines;
   const menuCost = menuLines === 0 ? 0 : menuLines + borderSizes.rule.rows;
   // A frame takes one row more than a rule. `afterMenu` is negative if the menu does not fit, and so on.
   const afterSystems = uncoveredRows - first - needs.stacked;
@@ -64,6 +70,11 @@ export function arrange(scene: Scene, selected: System, size: Size): Arrangement
   const hasMenu = afterMenu >= 0 && menuLines > 0;
   const menuRows = hasMenu ? menuLines + Number(hasRowForArguments) + borderSizes[menuBorder].rows : 0;
   return { border, menuBorder, menuRows, places: share(needs, lines, border, size.rows - menuRows) };
+}
+
+/** Whether a token is selected, or the last command was about the tokens or their servers. */
+function isAboutToken({ model, commands }: Scene, { token }: Selection): boolean {
+  return token !== undefined || systemOfCommand(model.runs.at(-1)?.line ?? '', model, commands) === 'tokens';
 }
 
 function serversOf(system: System, model: Model): number {

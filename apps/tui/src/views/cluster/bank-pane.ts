@@ -1,5 +1,5 @@
 import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
-import type { Pane } from '../../layout/pane.js';
+import type { PaneContent } from '../../layout/pane.js';
 import { bar } from '../../layout/sparkline.js';
 import { flow } from '../../layout/stack.js';
 import { table, type Column } from '../../layout/table.js';
@@ -23,7 +23,7 @@ export function bankRows(model: Model): number {
 }
 
 /** The bank's servers with their money, and below them the sum of all money. */
-export function bankPane(model: Model, selection: Selection, size: Size): Pane {
+export function bankPane(model: Model, selection: Selection, size: Size): PaneContent {
   const servers = ledgerServers(model);
   const pane = {
     title: 'Bank',

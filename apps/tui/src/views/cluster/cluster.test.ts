@@ -2,10 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { after, failover, freshBank, played, playing, report } from '../../../test/bank.js';
 import { NotedCommands, rowsWithTokens } from '../../../test/commands.js';
 import { small } from '../../../test/frame.js';
+import { rendered } from '../../../test/ink-screen.js';
 import { performanceOf } from '../../../test/performance.js';
-import { bothSystems, copies, tokenCluster } from '../../../test/tokens.js';
-import { screen, wantOf } from '../../chrome/screen.js';
-import { textOf } from '../../layout/line.js';
+import { bothSystems, copies, nodeReport, tokenCluster } from '../../../test/tokens.js';
+import { screenLayout, wantOf } from '../../chrome/screen.js';
+import type { News } from '../../model/input.js';
 import { emptyModel, type Model } from '../../model/model.js';
 import { newUi, withView, type Ui } from '../../ui/ui.js';
 import { freshView } from '../view.js';
@@ -16,8 +17,7 @@ const both = after(emptyModel, ...bothSystems(), ...copies({ T1: 2, T2: 2, T3: 1
 const result = { number: 1, scroll: 0 };
 
 function draw(model: Model, changes: Partial<Ui> = {}, offered = commands): string {
-  const lines = screen(model, { ...newUi(small), ...changes }, offered);
-  return lines.map((line) => textOf(line).trimEnd()).join('\n');
+  return rendered(screenLayout(model, { ...newUi(small), ...changes }, offered)).join('\n');
 }
 
 test.each([small, wide, { columns: 60, rows: 17 }])('shares a screen of $columns×$rows between its panes', (size) => {
@@ -83,17 +83,35 @@ describe('a value that only one of three servers is known to hold', () => {
     after(
       model,
       { type: 'command-began', number: 1, line: `WriteToken ${token} lost 0 10 100` },
-      { type: 'command-ended', number: 1, failed: false, lines: [`token ${token} "lost"  tag 3@T1`] },
+      { type: 'command-ended', number: 1, failed: false, lines: [], request: { kind: 'write', token, tag: [3, 'T1'] } },
     );
 
   test.each(['cluster', 'registers'] as const)('is uncertain in the view %s', (view) => {
     expect(draw(model, { view })).toMatch(/101 .*uncertain: lost/);
   });
 
+  test('is certain if a majority was seen to hold it before, whoever has written it', () => {
+    const silences = [{ key: undefined, phase: undefined, active: true }];
+    const hidden = ['T2', 'T3'].flatMap((server): News[] => [
+      nodeReport(server, { silences }),
+      { type: 'cells', server, cells: [], inspected: [] },
+    ]);
+    expect(draw(after(both, ...hidden))).toMatch(/101 +abc/);
+  });
+
   test('is certain if its write has just succeeded, and the other copies are still being fetched', () => {
     expect(draw(wrote('101'))).not.toContain('uncertain');
     expect(draw(wrote('102'))).toContain('uncertain');
   });
+});
+
+test('at 80×24, the menu gives way to all five tokens while a token is the subject', () => {
+  const model = after(emptyModel, ...bothSystems(5));
+  const ran = (line: string) => after(model, { type: 'command-began', number: 1, line });
+  const tokensIn = (drawn: string) => drawn.match(/^│.10\d /gm)?.length;
+  expect(tokensIn(draw(model, withView(newUi(small), { ...freshView, cursor: 8 })))).toBe(5);
+  expect(tokensIn(draw(ran('ReadToken 101')))).toBe(5);
+  expect(draw(ran('PrintLog S1'))).toContain('─ Menu');
 });
 
 test('the menu offers CreateToken beside the seven numbered commands', () => {

@@ -1,15 +1,15 @@
 // The first view has a pane for the bank, one for the tokens, and the menu.
 import { commandNamed } from '../../input/completion.js';
-import { join, type Line, type Size } from '../../layout/line.js';
-import { borderSizes, drawPane, insideOf, type Pane } from '../../layout/pane.js';
-import { beside } from '../../layout/stack.js';
+import { join, type Size } from '../../layout/line.js';
+import { borderSizes, insideOf, paneOf, type PaneContent } from '../../layout/pane.js';
+import { heightOf, sideBySide, stacked, type Region } from '../../layout/region.js';
 import type { Model } from '../../model/model.js';
 import { eventLine, isRoutineCall, reportersIn } from '../event-line.js';
 import { moveCursor, type Scene, type View } from '../view.js';
 import { arrange, leastActivityRows } from './arrangement.js';
 import { bankPane } from './bank-pane.js';
 import { roundVotes } from './last-round.js';
-import { menuPane } from './menu.js';
+import { menuOf } from './menu.js';
 import { selectionOf } from './selection.js';
 import { planHead, setHead, transferLines } from './set-lines.js';
 import { tokenPane, visibleKeys } from './token-pane.js';
@@ -24,22 +24,18 @@ export const clusterView: View = {
   title: 'Cluster',
   short: 'Cluster',
 
-  draw(scene, state, size): Line[] {
+  draw(scene, state, size): Region {
     const { model, commands } = scene;
     const selection = selectionOf(model, state);
-    const { border, places, menuBorder, menuRows } = arrange(scene, selection.system, size);
-    const drawn = places.map(({ system, size: own }) => {
-      return drawPane(panes[system](model, selection, insideOf(own, border)), border, own);
+    const { border, places, menuBorder, menuRows } = arrange(scene, selection, size);
+    const systems = places.map(({ system, size: own }) => {
+      return paneOf(panes[system](model, selection, insideOf(own, border)), border, own);
     });
-    const [first = [], second = []] = drawn;
-    const firstColumns = places[0]?.size.columns ?? size.columns;
-    const top = firstColumns < size.columns ? beside(first, second, firstColumns) : [...first, ...second];
-    const menu = menuPane(commands, insideOf({ ...size, rows: menuRows }, menuBorder));
-    return [
-      ...top,
-      ...drawActivity(scene, { ...size, rows: size.rows - top.length - menuRows }),
-      ...(menuRows > 0 ? drawPane(menu, menuBorder, { ...size, rows: menuRows }) : []),
-    ];
+    const isSideBySide = places.some((place) => place.size.columns < size.columns);
+    const top = isSideBySide ? [sideBySide(systems)] : systems;
+    const activity = activityPanes(scene, { ...size, rows: size.rows - heightOf(top) - menuRows });
+    const menu = menuRows > 0 ? [menuOf(commands, menuBorder, { ...size, rows: menuRows })] : [];
+    return stacked([...top, ...activity, ...menu], size);
   },
 
   move(model, state, motion) {
@@ -51,7 +47,7 @@ export const clusterView: View = {
 
   want(model, state, size, scene = { model, commands: [] }) {
     const selection = selectionOf(model, state);
-    const { border, places } = arrange(scene, selection.system, size);
+    const { border, places } = arrange(scene, selection, size);
     const place = places.find(({ system }) => system === 'tokens');
     const keys = place ? visibleKeys(model, selection, insideOf(place.size, border)) : [];
     return keys.length > 0 ? { type: 'cells', keys } : undefined;
@@ -59,20 +55,20 @@ export const clusterView: View = {
 };
 
 /** Fills the rows that are left with the set and the newest events. */
-function drawActivity({ model, commands, command = '' }: Scene, size: Size): Line[] {
+function activityPanes({ model, commands, command = '' }: Scene, size: Size): Region[] {
   if (size.rows < leastActivityRows) return [];
   // The result of this command shows the set already.
   const isSetInResult = commandNamed(command.split(' ')[0]!, commands)?.name === 'NextIteration';
   const setSize = { ...size, rows: Math.min(size.rows, Math.max(firstSetRows, Math.floor(size.rows / 2))) };
   const set = isSetInResult ? undefined : setPane(model, insideOf(setSize, 'frame'));
-  if (set && size.rows - setSize.rows <= borderSizes.frame.rows) return drawPane(set, 'frame', size);
+  if (set && size.rows - setSize.rows <= borderSizes.frame.rows) return [paneOf(set, 'frame', size)];
   const rest = { ...size, rows: size.rows - (set ? setSize.rows : 0) };
-  const events = drawPane(eventPane(model, insideOf(rest, 'frame')), 'frame', rest);
-  return set ? [...drawPane(set, 'frame', setSize), ...events] : events;
+  const events = paneOf(eventPane(model, insideOf(rest, 'frame')), 'frame', rest);
+  return set ? [paneOf(set, 'frame', setSize), events] : [events];
 }
 
 /** The set that was played last, or before the first one the file. Undefined if there is no file. */
-function setPane(model: Model, { columns, rows }: Size): Pane | undefined {
+function setPane(model: Model, { columns, rows }: Size): PaneContent | undefined {
   const { set, plan } = model;
   const title = 'Transfers';
   if (!set) return plan && { title, lines: [join(' ', planHead(plan))] };
@@ -80,7 +76,7 @@ function setPane(model: Model, { columns, rows }: Size): Pane | undefined {
   return { title, lines: [join(' ', setHead(set)), ...transferLines(set, rows - 1 - votes.length, columns), ...votes] };
 }
 
-function eventPane({ eventLog }: Model, { columns, rows }: Size): Pane {
+function eventPane({ eventLog }: Model, { columns, rows }: Size): PaneContent {
   const reporters = reportersIn(eventLog.events);
   const newest = [...reporters].filter(([event]) => event.level !== 'debug' && !isRoutineCall(event)).slice(-rows);
   return { title: 'Events', lines: newest.map(([event, servers]) => eventLine(event, servers, columns)) };

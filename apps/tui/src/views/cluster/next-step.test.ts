@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import type { TokenRequest } from '../../commands.js';
 import { textOf } from '../../layout/line.js';
 import { after, five, freshBank, playing, report } from '../../../test/bank.js';
 import { rows, rowsWithTokens } from '../../../test/commands.js';
@@ -14,15 +15,17 @@ const without = (model: Model, ...down: string[]): Model =>
   after(model, ...down.map((server) => ({ type: 'reach', server, reach: 'down', reason: 'killed' }) as const));
 
 describe('the tour of the tokens', () => {
-  const ran = (line: string, failed = false) =>
+  const ran = (line: string, request?: TokenRequest) =>
     [
       { type: 'command-began', number: 1, line },
-      { type: 'command-ended', number: 1, failed, lines: [] },
+      { type: 'command-ended', number: 1, failed: request !== undefined && !request.tag, lines: [], request },
     ] as const;
+  const wrote = (version?: number) =>
+    ran('WriteToken 101', { kind: 'write', token: '101', tag: version === undefined ? undefined : [version, 'T1'] });
   const fresh = after(emptyModel, ...bothSystems(), ...copies({ T1: 'none', T2: 'none', T3: 'none' }));
-  const written = after(fresh, ...ran('WriteToken 101'), ...copies({ T1: 1, T2: 1, T3: 1 }));
+  const written = after(fresh, ...wrote(1), ...copies({ T1: 1, T2: 1, T3: 1 }));
   const crashed = without(after(written, ...ran('6 T3')), 'T3');
-  const missed = after(crashed, ...ran('WriteToken 101'), ...copies({ T1: 2, T2: 2 }));
+  const missed = after(crashed, ...wrote(2), ...copies({ T1: 2, T2: 2 }));
   const restarted = after(missed, ...ran('RestartServer T3'), nodeReport('T3'));
   const repaired = after(restarted, ...readOf(2), ...copies({ T3: 2 }));
   const silences = [{ key: undefined, phase: undefined, active: true }];
@@ -30,7 +33,7 @@ describe('the tour of the tokens', () => {
   const answered = after(silenced, ...readOf(2));
   const speaking = after(answered, nodeReport('T3'));
   const alone = without(speaking, 'T3', 'T2');
-  const failed = after(alone, ...ran('WriteToken 101 lost', true), ...copies({ T1: 3 }, 'lost'));
+  const failed = after(alone, ...wrote(), ...copies({ T1: 3 }, 'lost'));
   const returned = after(failed, ...ran('RestartServer T3'), nodeReport('T2'), nodeReport('T3'));
 
   test.each([
@@ -62,7 +65,7 @@ describe('the tour of the tokens', () => {
   });
 
   test('does not credit a read with what a write has repaired', () => {
-    const rewritten = after(restarted, ...ran('WriteToken 101'), ...copies({ T1: 3, T2: 3, T3: 3 }));
+    const rewritten = after(restarted, ...wrote(3), ...copies({ T1: 3, T2: 3, T3: 3 }));
     expect(step(rewritten, rowsWithTokens)).toContain('type CrashServer T3');
   });
 

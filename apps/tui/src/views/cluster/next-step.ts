@@ -2,7 +2,10 @@ import { quorumSize } from '@synod/kernel';
 import { canRun, type CommandRow } from '../../commands.js';
 import { quoted } from '../../input/completion.js';
 import { clean } from '../../layout/clean.js';
-import { blank, join, line, span, type Line, type Size } from '../../layout/line.js';
+import { join, line, type Line, type Size } from '../../layout/line.js';
+import { rowsOf } from '../../layout/region.js';
+import { nextLabel, type Advice } from '../../layout/screen-layout.js';
+import { lineWidth } from '../../layout/width.js';
 import { wrap, wrapLine } from '../../layout/wrap.js';
 import { latest } from '../../model/latest.js';
 import {
@@ -13,6 +16,7 @@ import {
   servesRegisters,
   type Model,
 } from '../../model/model.js';
+import { registerKeyOf, silentAbout } from '../../model/register-rows.js';
 import { silencesOf, stateOf, type ServerModel } from '../../model/server-model.js';
 import type { SetModel } from '../../model/sets.js';
 import { systemOfCommand, type Scene } from '../view.js';
@@ -25,16 +29,15 @@ export function nextRows({ columns, rows }: Size): number {
 }
 
 /** The Next line, with its explanation above it, in exactly `rows` rows. An explanation that is too long is cut. */
-export function nextLines(scene: Scene, { columns, rows }: Size): Line[] {
-  const label = span(' Next  ', 'strong');
-  const indent = ' '.repeat(label.text.length);
+export function adviceOf(scene: Scene, { columns, rows }: Size): Advice {
   const { why = '', action } = nextStep(scene);
-  const actionLines = wrapLine(action, columns - indent.length).map((part, i) => join(i === 0 ? label : indent, part));
-  if (actionLines.length > rows) return Array<Line>(rows).fill(blank);
+  const actionColumns = columns - lineWidth(nextLabel);
+  const actionLines = wrapLine(action, actionColumns);
+  if (actionLines.length > rows) return { rows, why: rowsOf([], columns), action: rowsOf([], actionColumns) };
   const room = rows - actionLines.length;
   const parts = wrap(clean(why), columns - 1);
   const whyLines = parts.slice(0, room).map((part, i) => line(` ${i === room - 1 ? parts.slice(i).join(' ') : part}`));
-  return [...Array<Line>(room - whyLines.length).fill(blank), ...whyLines, ...actionLines];
+  return { rows, why: rowsOf(whyLines, columns), action: rowsOf(actionLines, actionColumns) };
 }
 
 /** The most useful next step. It stays with the system that the last command was about. */
@@ -77,10 +80,22 @@ function stepAfterFault(scene: Scene): Step | undefined {
     const why = `${cut.map(({ id }) => id).join(', ')} have no links${loss}.`;
     return { why, action: join(key('Connect <server>'), ' reconnects one that was disconnected') };
   }
-  const muted = servers.find((server) => silencesOf(server).some(({ active }) => active));
-  return (
-    muted && { why: `${muted.id} has a silence.`, action: join(key(`Unsilence ${quoted(muted.id)}`), ' lifts it') }
-  );
+  return stepAfterSilence(model);
+}
+
+/** How to end a silence. A server that hangs is mentioned only if no majority is left. */
+function stepAfterSilence(model: Model): Step | undefined {
+  const muted = model.servers.filter((server) => silencesOf(server).some(({ active }) => active));
+  const silent = model.servers.filter((server) => muted.includes(server) || server.reach === 'silent');
+  const waits = whatWaits(model);
+  const names = `${silent.map(({ id }) => id).join(', ')} ${silent.length === 1 ? 'is' : 'are'} silent`;
+  const loss = waits.length > 0 ? `${names}, no majority is left: ${waits.join(', ')}.` : undefined;
+  if (muted[0]) {
+    const { id } = muted[0];
+    return { why: loss ?? `${id} has a silence.`, action: join(key(`Unsilence ${quoted(id)}`), ' lifts it') };
+  }
+  if (!silent[0] || loss === undefined) return undefined;
+  return { why: loss, action: line(`resume or restart ${silent[0].id}, which does not respond`) };
 }
 
 /** Leads through the transaction file. Once the bank has been seen, it offers the `tour` of the tokens too. */
@@ -147,9 +162,9 @@ function whatWaits(model: Model): string[] {
   return [...(isLedgerStuck ? ['transfers without funds wait'] : []), ...registerWaits(model)];
 }
 
-/** A server without links counts only if it is a majority by itself. */
-function lacksMajority(all: readonly ServerModel[]): boolean {
-  const running = all.filter((server) => !isDown(server));
+/** A server that hangs or `isMuted` does not count, and one without links only if it is a majority by itself. */
+function lacksMajority(all: readonly ServerModel[], isMuted?: (server: ServerModel) => boolean): boolean {
+  const running = all.filter((server) => !isDown(server) && server.reach !== 'silent' && !isMuted?.(server));
   const linked = all.length === 1 ? running : running.filter((server) => stateOf(server) !== 'disconnected');
   return linked.length < quorumSize(all.length);
 }
@@ -159,9 +174,13 @@ function registerWaits(model: Model): string[] {
   if (!servesRegisters(model)) return [];
   const all = [`${registersTitle(model).toLowerCase()} cannot be read or written`];
   const { layout, servers } = model;
-  if (!layout) return lacksMajority(registerNodes(model)) ? all : [];
+  if (!layout) return lacksMajority(registerNodes(model), (node) => silentAbout(node) === 'both') ? all : [];
   const places = [...layout.tokens, ...layout.registers];
-  const stuck = places.filter(({ replicas }) => lacksMajority(servers.filter(({ id }) => replicas.includes(id))));
+  const stuck = places.filter((place) => {
+    const replicas = servers.filter(({ id }) => place.replicas.includes(id));
+    const register = 'id' in place ? registerKeyOf(place.id) : place.key;
+    return lacksMajority(replicas, (replica) => silentAbout(replica, register) === 'both');
+  });
   const [first] = stuck;
   if (!first) return [];
   if (stuck.length === places.length) return all;

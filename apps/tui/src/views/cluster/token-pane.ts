@@ -1,7 +1,7 @@
 // The first view's pane of the token manager. It has two forms. If the servers fit side by side, each is a column of
 // the table of tokens. Otherwise the servers are listed first, and each token has its copies on the lines below it.
 import { blank, inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
-import type { Pane } from '../../layout/pane.js';
+import type { PaneContent } from '../../layout/pane.js';
 import { flow } from '../../layout/stack.js';
 import { table, wrappingTable, type Column } from '../../layout/table.js';
 import { fit, lineWidth, widthOf } from '../../layout/width.js';
@@ -86,7 +86,7 @@ export function visibleKeys(model: Model, selection: Selection, size: Size): str
   return visible.map(({ key }) => key);
 }
 
-export function tokenPane(model: Model, selection: Selection, size: Size): Pane {
+export function tokenPane(model: Model, selection: Selection, size: Size): PaneContent {
   const { form, servers, tokens, copyLines } = arrange(model, selection, size);
   const nodes = registerNodes(model);
   const names = tokensOf(model.layout);

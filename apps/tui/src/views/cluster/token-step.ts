@@ -16,15 +16,16 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
   // Servers that were started elsewhere may hold tokens that matter, so nobody is led to overwrite those.
   const row = canRun('CrashServer', commands) && canRun('WriteToken', commands) ? tourToken(model) : undefined;
   const isDropped = row?.newest !== undefined && row.newest.value === undefined;
-  if (!row || isDropped || isUncertain(row, model.runs) || model.tour === 'finished') return undefined;
-  return model.tour === 'read past a silence' ? stepToFailedWrite(row) : stepToSilence(row, model);
+  if (!row || isDropped || isUncertain(row, model) || model.tour === 'finished') return undefined;
+  return model.tour === 'read past a silence' ? stepToFailedWrite(row, model) : stepToSilence(row, model);
 }
 
 /** An uncertain token whose servers are all back. Until then, the Next line says how to bring them back. */
-function tokenToSettle({ layout, servers, runs }: Model): RegisterRow | undefined {
+function tokenToSettle(model: Model): RegisterRow | undefined {
+  const { layout, servers } = model;
   const fetched = tokensOf(layout).filter((name) => servers.some(({ cells }) => cells?.has(name.key)));
   const rows = fetched.map((name) => registerRow(name, servers, layout));
-  return rows.find((row) => isUncertain(row, runs) && row.replicas.every(isAvailable));
+  return rows.find((row) => isUncertain(row, model) && row.replicas.every(isAvailable));
 }
 
 /** Only a read at a server that holds the newer value is sure to meet it. */
@@ -35,7 +36,7 @@ function settlingStep({ token, replicas }: RegisterRow): Step {
 }
 
 /** The end of the tour: lift the silence, crash a majority, and let a write fail. */
-function stepToFailedWrite(row: RegisterRow): Step | undefined {
+function stepToFailedWrite(row: RegisterRow, { isTourWriterReady }: Model): Step | undefined {
   const { replicas, writer } = row;
   const name = `token ${row.token}`;
   const running = replicas.filter(({ state }) => state !== 'down');
@@ -48,10 +49,15 @@ function stepToFailedWrite(row: RegisterRow): Step | undefined {
   const writing = running.find(({ server }) => server === writer);
   if (!writing || writing.silent) return undefined;
   if (!hasRunningMajority(row)) {
+    if (!isTourWriterReady) return undefined;
     const why = `No majority is left for ${name}, so no write can succeed.`;
     return step(why, `WriteToken ${quoted(row.token!)} lost 0 10 100`, 'to see a write fail');
   }
   if (!running.every(isAvailable)) return undefined;
+  if (!isTourWriterReady) {
+    const why = `After a restart or a failed write, ${writer} must ask a majority for the last tag.`;
+    return step(why, `WriteToken ${quoted(row.token!)} again 0 10 100`, 'to let it learn the tag');
+  }
   const victim = running.findLast((replica) => replica !== writing)!.server;
   const why = `${running.length} of ${replicas.length} servers of ${name} run. What does a write do without a majority?`;
   return step(
@@ -91,7 +97,7 @@ function stepToSilence(row: RegisterRow, model: Model): Step | undefined {
   }
   const behind = replicas.find(({ standing }) => standing === 'behind');
   // Copies are fetched one by one, so just after a write some may only seem to be behind.
-  const isJustWritten = /^WriteToken/i.test(model.runs.at(-1)?.line ?? '');
+  const isJustWritten = model.runs.at(-1)?.request?.kind === 'write';
   if (behind && !isJustWritten) {
     const why = `${behind.server} has missed a write of ${name}, and fetches nothing by itself.`;
     return step(why, `ReadToken ${token} ${quoted(behind.server)}`, 'to repair its copy');

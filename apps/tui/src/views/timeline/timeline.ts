@@ -1,5 +1,6 @@
 import type { NodeId, TracedMessage } from '@synod/kernel';
 import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
+import type { PaneContent } from '../../layout/pane.js';
 import { clock } from '../../layout/text.js';
 import { cut, fit, padEnd, widthOf } from '../../layout/width.js';
 import { clamp, showWindow, windowUpTo } from '../../layout/window.js';
@@ -10,7 +11,7 @@ import type { Sequence } from '../../model/sequence.js';
 import type { ServerState } from '../../model/server-model.js';
 import type { StateChange } from '../../model/trace.js';
 import { shortState, stateSigns } from '../server-sign.js';
-import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from '../view.js';
+import { matches, moveCursor, pointer, showFilter, type PaneView, type ViewState } from '../view.js';
 import { arrowEnds, LaneRow, laneTitles, lanesFor, type Lanes } from './lanes.js';
 import { legendOf, messageType } from './message-types.js';
 import { rowDetail } from './row-detail.js';
@@ -18,24 +19,24 @@ import { movedIndex, select, selectedIndex } from './selection.js';
 import { arrowsIn, timelineRows, zooms, type TimelineRow, type Zoom } from './timeline-rows.js';
 
 /** The messages of the last rounds as a space-time diagram: a lane for each server, time going down. */
-export const timelineView: View = {
+export const timelineView: PaneView = {
   id: 'timeline',
   title: 'Timeline',
   short: 'Timeline',
 
-  draw({ model }, state, size): Line[] {
+  draw({ model }, state, size): PaneContent {
     if (state.isOpen) return drawOpened(model, state, size);
     const rows = rowsOf(model, state);
-    const height = size.rows - 3;
+    const height = size.rows - 2;
     const selected = selectedIndex(rows, state);
     const window = windowUpTo(selected, rows.length, height);
     const zoom = zoomOf(state);
     const about = `${zoom}${state.background ? ', with background' : ''}${showFilter(state)}; + - zoom, x exports`;
     const missed = model.trace.missed > 0 ? `! ${model.trace.missed} messages missing   ` : '';
     const note = `${missed}${state.cursor === undefined ? '► following' : '‖ paused; f follows'}`;
-    const head = heading('Timeline', about, note, size);
+    const head = { title: 'Timeline', about, note };
     if (rows.length === 0)
-      return [head, line('  No messages yet. They appear when a round or an operation runs.', 'quiet')];
+      return { ...head, lines: [line('  No messages yet. They appear when a round or an operation runs.', 'quiet')] };
     const lanes = lanesFor(
       model.servers.map(({ id }) => id),
       size.columns - timeColumns - labelColumns,
@@ -43,17 +44,17 @@ export const timelineView: View = {
     const drawn = rows.slice(window.from, window.to);
     const subject = subjectAt(rows, window.from);
     const lines = drawRows(drawn, subject?.timeUs ?? rows[0]!.timeUs, lanes, model);
-    return [
-      head,
+    const body = [
       join(fit(line(subject?.subject ?? '', 'strong'), timeColumns + labelColumns), laneTitles(lanes)),
       ...lines.map((one, i) => (window.from + i === selected ? asSelected(one) : one)),
       line(` ${legend(drawn, model.nowMs * 1000)}`, 'quiet'),
     ];
+    return { ...head, lines: body };
   },
 
   move(model, state, motion, size) {
     if (state.isOpen) {
-      const positions = detailOf(model, state, size).length - (size.rows - 1) + 1;
+      const positions = detailOf(model, state, size).length - size.rows + 1;
       return { ...state, left: moveCursor(state.left, positions, motion) };
     }
     const rows = rowsOf(model, state);
@@ -83,12 +84,12 @@ function zoomOf({ zoom }: ViewState): Zoom {
 }
 
 /** The selected row, opened. `left` is how far it is scrolled. */
-function drawOpened(model: Model, state: ViewState, size: Size): Line[] {
+function drawOpened(model: Model, state: ViewState, size: Size): PaneContent {
   const lines = detailOf(model, state, size);
-  const page = size.rows - 1;
+  const page = size.rows;
   const window = windowUpTo(state.left + page - 1, lines.length, page);
-  const head = heading('Messages', '← → other rows; Esc goes back', showWindow(window, lines.length), size);
-  return [head, ...lines.slice(window.from, window.to)];
+  const head = { title: 'Messages', about: '← → other rows; Esc goes back', note: showWindow(window, lines.length) };
+  return { ...head, lines: lines.slice(window.from, window.to) };
 }
 
 function detailOf(model: Model, state: ViewState, { columns }: Size): Line[] {

@@ -2,14 +2,14 @@ import { afterEach, expect, test } from '@jest/globals';
 import { cleanup, render } from 'ink-testing-library';
 import { until } from '@synod/kernel/testing';
 import { App } from './app.js';
-import { Keyboard } from './keyboard.js';
-import { sizeOf } from './terminal.js';
-import type { Feed } from './feed.js';
-import { Session } from './session.js';
-import { after, cluster, five, noonMs, report } from '../test/bank.js';
-import { NotedCommands } from '../test/commands.js';
-import { emptyModel } from './model/model.js';
-import type { Input } from './model/input.js';
+import { Keyboard } from '../keyboard.js';
+import { sizeOf } from '../terminal.js';
+import type { Feed } from '../feed.js';
+import { Session } from '../session.js';
+import { after, cluster, five, noonMs, report } from '../../test/bank.js';
+import { NotedCommands } from '../../test/commands.js';
+import { emptyModel } from '../model/model.js';
+import type { Input } from '../model/input.js';
 
 afterEach(() => cleanup());
 

@@ -1,0 +1,20 @@
+import type { ReactElement } from 'react';
+import { Box } from 'ink';
+import { nextLabel, type Advice } from '../layout/screen-layout.js';
+import { Row, Rows } from './row.js';
+
+/** What to do next, below the reason for it. */
+export function NextLine({ advice }: { readonly advice: Advice }): ReactElement {
+  const { rows, why, action } = advice;
+  return (
+    <Box flexDirection="column" justifyContent="flex-end" height={rows} flexShrink={0}>
+      <Rows region={why} />
+      {action.lines.length > 0 && (
+        <Box>
+          <Row line={nextLabel} />
+          <Rows region={action} />
+        </Box>
+      )}
+    </Box>
+  );
+}
