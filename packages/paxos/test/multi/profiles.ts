@@ -150,7 +150,10 @@ export const profiles: Readonly<Record<string, Profile>> = {
     situations: { 'an empty disk': emptyDisk },
   },
   snapshots: {
-    setting: { workload: onEach(three, { append: 12, snapshot: 12, sync: 4, campaign: 1 }), opening: electS1 },
+    setting: {
+      workload: onEach(three, { append: 12, snapshot: 12, sync: 4, campaign: 1, 'demote S3': 1 }),
+      opening: electS1,
+    },
     weights: { ...steadyLinks, timer: 12, call: 20, loss: 5, isolation: 2, crash: 1 },
     steps: 600,
     seeds: 60,

@@ -11,7 +11,7 @@ export interface Client<P extends Protocol> {
   readonly commands: readonly (P['command'] | Action<P>)[];
 }
 
-/** Makes a client's input only when it is due. `number` counts the calls at this server, from 1. */
+/** Makes a client's input only when it is due. `number` counts the actions since the server's start, from 1. */
 export type Action<P extends Protocol> = (due: { machine: Machine<P>; id: number; number: number }) => Input<P>;
 
 /** What an opening can do (see opening.ts). */

@@ -39,6 +39,7 @@ export class Server<P extends Protocol, Event> {
   /** The messages that arrive only once, in their order, which a machine may have kept only in closures. */
   readonly #arrived = new Set<string>();
   #starts: number;
+  #actionsSinceStart = 0;
   #diskAge: DiskAge = 'first';
   #hasEnded = false;
   #definition!: MachineDefinition<P>;
@@ -67,7 +68,7 @@ export class Server<P extends Protocol, Event> {
   /** All that decides how the server goes on. */
   get state(): unknown {
     const records = [...this.#records.keys()].sort().map((key) => [key, this.#records.get(key)]);
-    const past = [this.#starts, this.#diskAge, this.#hasEnded, this.#arrived];
+    const past = [this.#starts, this.#actionsSinceStart, this.#diskAge, this.#hasEnded, this.#arrived];
     return [this.#id, past, this.#now, records, this.#clients, this.#linked, this.#ownMessages, this.#machine];
   }
 
@@ -170,6 +171,7 @@ export class Server<P extends Protocol, Event> {
 
   #restart(): void {
     this.#starts++;
+    this.#actionsSinceStart = 0;
     this.#now = 0;
     this.#ownMessages = [];
     this.#linked.clear();
@@ -203,13 +205,13 @@ export class Server<P extends Protocol, Event> {
     // The id is unique in the whole model, and does not depend on the order of the calls.
     const id = 1 + client + this.#clients.get(client)!.calls * this.#model.clients.length;
     if (typeof command !== 'function') return { kind: 'invoke', id, command };
-    const number = [...this.#clients.values()].reduce((sum, { calls }) => sum + calls, 1);
-    return (command as Action<P>)({ machine: this.#machine, id, number });
+    return (command as Action<P>)({ machine: this.#machine, id, number: this.#actionsSinceStart + 1 });
   }
 
   #call(client: number): void {
     const input = this.#nextInput(client);
     const progress = this.#clients.get(client)!;
+    if (typeof this.#nextCommand(client) === 'function') this.#actionsSinceStart++;
     progress.calls++;
     if (input.kind === 'invoke') progress.awaited = input.id;
     this.#turn(input);
