@@ -59,11 +59,13 @@ test("no document, example or sample has a command that could download a strange
   expect(found).toEqual([]);
 });
 
-test('only the pages on upgrades name old releases', () => {
+test('only the pages on upgrades name releases, except in commands and sample output', () => {
   const onUpgrades = /(CHANGELOG|upgrading|stored-formats)\.md$/;
-  const naming = documents.filter(
-    (path) => !onUpgrades.test(path) && /(?<![\d.])0\.[1-5]\.0(?![.\d]\d)/.test(read(path)),
-  );
+  // The guards on both sides keep addresses such as 10.0.1.0 from matching.
+  const release = /(?<![\d.])0\.[1-9]\d*\.\d+(?!\.?\d)/g;
+  const naming = documents
+    .filter((path) => !onUpgrades.test(path))
+    .flatMap((path) => (proseIn(read(path)).match(release) ?? []).map((version) => `${path}: ${version}`));
   expect(naming).toEqual([]);
 });
 
@@ -153,8 +155,7 @@ const lifecycle = { start: true, test: true };
 
 /** Targets of links and pictures, without those that lead to other sites. */
 function links(text) {
-  const prose = text.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
-  const targets = [...prose.matchAll(/\]\(([^()\s]+)(?: (['"]).*?\2)?\)/g)].map(([, target]) => target);
+  const targets = [...proseIn(text).matchAll(/\]\(([^()\s]+)(?: (['"]).*?\2)?\)/g)].map(([, target]) => target);
   return targets.filter((target) => !/^[a-z]+:/.test(target));
 }
 
@@ -174,6 +175,11 @@ function anchors(text) {
       .replace(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-'),
   );
+}
+
+/** The text without its code blocks and inline code. */
+function proseIn(text) {
+  return text.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
 }
 
 function codeIn(text) {
