@@ -5,17 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { accounts, funds, underLoad } from '../../tools/versus/bank/load.mjs';
 import { ratioChart } from '../../tools/versus/chart.mjs';
 import { measure, whyMissing } from '../../tools/versus/contenders.mjs';
 import { firstSuccess } from '../../tools/versus/failover.mjs';
 import { verified } from '../../tools/versus/kv-load.mjs';
 import { page, pageWith, readReport, tables, withEarlierRows } from '../../tools/versus/publish.mjs';
-import { distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
+import { bankRows, distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
 import { markdownTable, median, summarise } from '../../tools/versus/summary.mjs';
 import { inTurns, onClusters } from '../../tools/versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const allRows = [...rows, ...sharedRows, ...kvRows, ...distanceRows, ...replicaRows, ...tlsRows];
+const allRows = [...rows, ...sharedRows, ...kvRows, ...distanceRows, ...replicaRows, ...tlsRows, ...bankRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -189,6 +190,25 @@ test('a run fails if the revision rose by less than its answered operations need
   await expect(rising('lock', 19)).rejects.toThrow('rose by only 19');
 });
 
+test.each([
+  ['pays an overdraft', { mayOverdraw: true }, 'an overdraft was paid'],
+  ['pays an id twice', { forgetsIds: true }, 'an id was paid twice'],
+  ['loses a transfer', { loses: 5 }, 'the balances differ'],
+])('a run fails if its bank %s', async (_, { mayOverdraw, forgetsIds, loses }, problem) => {
+  const balances = accounts.map(() => funds);
+  const ids = new Set();
+  async function pay({ id, from, to, amount }) {
+    if (amount > balances[from - 1] && !mayOverdraw) return false;
+    if (ids.has(id) && !forgetsIds) return true;
+    if (ids.add(id).size === loses) return true;
+    balances[from - 1] -= amount;
+    balances[to - 1] += amount;
+    return true;
+  }
+  const bank = { servers: [], pay, balances: async () => balances, storedBytes: () => 0 };
+  await expect(underLoad(bank, { inFlight: 8 }, (load) => load({ warmUp: 0, seconds: 0.1 }))).rejects.toThrow(problem);
+});
+
 describe('whoever is installed is measured, and leaves nothing', () => {
   let parent;
   beforeAll(() => {
@@ -231,6 +251,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['increments on Redis', { system: 'redis-counters', keys: 1, inFlight: 2 }],
     ['BullMQ', { system: 'bullmq', inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
+    ['the bank', { system: 'bank', inFlight: 64 }],
+    ...bankRows.filter(({ against }) => against === 'PostgreSQL').map(({ name, theirs }) => [name, theirs]),
   ];
   for (const [name, contender] of contenders) {
     const missing = whyMissing(contender);

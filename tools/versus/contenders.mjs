@@ -2,6 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findProgram } from '@synod/server/internal/subprocess';
+import { withPostgreSql } from './bank/postgresql.mjs';
+import { withSynodBank } from './bank/synod.mjs';
+import { withTigerBeetle } from './bank/tigerbeetle.mjs';
 import { withChecker } from './checker.mjs';
 import { withRedisCounters, withSharedCounters } from './counters.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
@@ -25,6 +28,9 @@ const contenders = {
   'shared-counters': { start: withSharedCounters, needs: ['setpriv'] },
   'redis-counters': { start: withRedisCounters, needs: ['redis-server', 'setpriv'] },
   bullmq: { start: withBullMq, needs: ['redis-server', 'setpriv'] },
+  bank: { start: withSynodBank, needs: ['setpriv'] },
+  tigerbeetle: { start: withTigerBeetle, needs: ['tigerbeetle', 'setpriv'] },
+  postgresql: { start: withPostgreSql, needs: ['postgres', 'setpriv'] },
   starts: { start: withStarts, needs: ['setpriv'] },
   checker: { start: withChecker, needs: [] },
   constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
@@ -42,11 +48,18 @@ const packages = {
   taskset: 'util-linux',
 };
 
+/** Debian has no package of the first, and leaves the second off the PATH. */
+const otherAdvice = {
+  tigerbeetle: 'put a release from tigerbeetle.com on the PATH',
+  postgres: "put PostgreSQL's folder bin on the PATH",
+};
+
 /** Why it can not take part, and what to do about it; undefined: it can. */
 export function whyMissing({ system, via }) {
   const needs = [...contenders[system].needs, ...(via === 'h2load' ? ['h2load'] : [])];
   const missing = needs.filter((name) => !(name.includes('/') ? hasGoLibrary(name) : findProgram(name)));
   if (missing.length === 0) return undefined;
+  if (missing[0] in otherAdvice) return `${missing[0]}: not installed (${otherAdvice[missing[0]]})`;
   const wanted = [...new Set(missing.map((name) => packages[name]))].join(' ');
   return `${missing.join(', ')}: not installed (apt-get install ${wanted})`;
 }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { until } from '@synod/kernel/testing';
@@ -10,6 +9,7 @@ import { Subprocess } from '@synod/server/internal/subprocess';
 import { randomValue } from './closed-loop.mjs';
 import { untilLeader } from './etcd.mjs';
 import { firstSuccess } from './failover.mjs';
+import { cpuMs } from './processes.mjs';
 
 /**
  * @typedef {import('@synod/kv').Kv} Kv
@@ -235,12 +235,4 @@ async function timed(work) {
   const began = performance.now();
   await work();
   return performance.now() - began;
-}
-
-/** @param {{ pid: number | undefined }[]} processes Linux counts their user and system time in hundredths of a second. */
-function cpuMs(processes) {
-  const ticks = processes.flatMap(({ pid }) =>
-    readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ').slice(11, 13),
-  );
-  return ticks.reduce((sum, tick) => sum + 10 * Number(tick), 0);
 }

@@ -5,25 +5,34 @@ import { createRequire } from 'node:module';
 import { availableParallelism, cpus, release, tmpdir, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { pgVersion } from './bank/postgresql.mjs';
 import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
 import { publish } from './publish.mjs';
-import { distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows, warmUpsOf } from './rows.mjs';
+import { bankRows, distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns, onClusters } from './turns.mjs';
 
 /** The tables besides the large one, by their flags. */
-const tables = { shared: sharedRows, kv: kvRows, distance: distanceRows, replica: replicaRows, tls: tlsRows };
+const tables = {
+  shared: sharedRows,
+  kv: kvRows,
+  distance: distanceRows,
+  replica: replicaRows,
+  tls: tlsRows,
+  bank: bankRows,
+};
 const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
-const help = `node tools/versus/main.mjs [--shared | --kv | --distance | --replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+const help = `node tools/versus/main.mjs [--shared | --kv | --distance | --replica | --tls | --bank] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--publish]
 rows: ${namesOf(rows)}
 rows of --shared: ${namesOf(sharedRows)}
 rows of --kv: ${namesOf(kvRows)}
 rows of --distance: ${namesOf(distanceRows)}
 rows of --replica: ${namesOf(replicaRows)}
-rows of --tls: ${namesOf(tlsRows)}`;
+rows of --tls: ${namesOf(tlsRows)}
+rows of --bank: ${namesOf(bankRows)}`;
 
 const { values } = readFlags();
 if (values.help) {
@@ -193,6 +202,9 @@ function machine() {
     ioredis: () => devDependencies.ioredis,
     Redis: () => versionOf('redis-server', ['--version']),
     OpenSSL: () => process.versions.openssl,
+    TigerBeetle: () => versionOf('tigerbeetle', ['version']),
+    PostgreSQL: () => versionOf('postgres', ['--version']),
+    pg: () => pgVersion,
   };
   const used = {
     shared: ['Redis', 'redlock', 'BullMQ', 'ioredis'],
@@ -200,6 +212,7 @@ function machine() {
     distance: ['etcd'],
     replica: ['etcd', 'hashicorp/raft', 'Go'],
     tls: ['OpenSSL'],
+    bank: ['TigerBeetle', 'PostgreSQL', 'pg'],
   };
   return {
     cores: availableParallelism(),

@@ -10,7 +10,15 @@ const path = (file) => fileURLToPath(new URL(file, root));
 const kept = (table) => path(`docs/samples/${table}.json`);
 
 /** Each table has its own report and its own part of the page. */
-export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-distance', 'versus-replica', 'versus-tls'];
+export const tables = [
+  'versus',
+  'versus-shared',
+  'versus-kv',
+  'versus-distance',
+  'versus-replica',
+  'versus-tls',
+  'versus-bank',
+];
 
 /** The page that holds each table between two comments. */
 export const page = path('docs/reference/performance.md');

@@ -367,3 +367,17 @@ export const replicaRows = [
     warmUps: 0, // every run starts a new cluster
   },
 ];
+
+/** The table of `--bank`. */
+export const bankRows = ['TigerBeetle', 'PostgreSQL'].flatMap((rival) =>
+  [
+    ['1', 'transfers, 1 in flight', { inFlight: 1 }],
+    ['64', 'transfers, 64 in flight', { inFlight: 64 }],
+    ['4096', 'transfers, 4,096 in flight', { inFlight: 4096 }],
+    ['hot', 'transfers from one account, 64 in flight', { inFlight: 64, hasHotPayer: true }],
+  ].map(([name, work, load]) => {
+    const system = rival.toLowerCase();
+    const sides = ['bank', system].map((each) => ({ system: each, ...load }));
+    return { ...row(`bank-${system}-${name}`, work, rival, sides), showsCosts: load.inFlight === 4096 };
+  }),
+);

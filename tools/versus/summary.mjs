@@ -20,9 +20,11 @@ export function summarise(row, pairs) {
   };
 }
 
+const whole = (figure) => Math.round(figure).toLocaleString('en-US');
+
 function shown({ measure }, figure) {
   if (measure === 'locksLost') return figure;
-  return measure === 'perSecond' ? `${Math.round(figure).toLocaleString('en-US')}/s` : `${figure.toFixed(2)} ms`;
+  return measure === 'perSecond' ? `${whole(figure)}/s` : `${figure.toFixed(2)} ms`;
 }
 
 /** A figure of 0 on either side gives no ratio. */
@@ -44,5 +46,24 @@ export function markdownTable(results) {
     const ratios = hasRatio(summary) ? ratioCells(summary, pairs.length) : ['', ''];
     return [work, row.against, shown(row, ours), shown(row, theirs), ...ratios, pairs.length];
   });
+  return [...tableOf(header, lines), ...costsTable(results)];
+}
+
+/** The medians of what a transfer has cost each side, below an empty line. Most tables have no such rows. */
+function costsTable(results) {
+  const header = ['work', 'system', 'CPU time of all servers', 'growth of one copy', 'memory of all servers'];
+  const units = { cpuMicroseconds: 'µs each', diskBytes: 'bytes each', memoryMiB: 'MiB' };
+  const costsOf = (runs) =>
+    Object.entries(units).map(([cost, unit]) => `${whole(median(runs.map((run) => run[cost])))} ${unit}`);
+  const lines = results
+    .filter(({ row, missing }) => row.showsCosts && !missing)
+    .flatMap(({ row, pairs }) => [
+      [row.work, 'Synod', ...costsOf(pairs.map(({ ours }) => ours))],
+      ['', row.against, ...costsOf(pairs.map(({ theirs }) => theirs))],
+    ]);
+  return lines.length === 0 ? [] : ['', ...tableOf(header, lines)];
+}
+
+function tableOf(header, lines) {
   return [header, header.map((_, i) => (i > 1 ? '---:' : '---')), ...lines].map((cells) => `| ${cells.join(' | ')} |`);
 }
