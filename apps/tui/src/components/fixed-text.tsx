@@ -14,7 +14,8 @@ interface FixedTextProps {
  * element behind it, which is not public. `fixed-text.test.tsx` fails if an upgrade of Ink breaks that.
  */
 export const FixedText = memo(function FixedText({ width, height, children }: FixedTextProps): ReactElement {
-  // Ink overestimates the width of some scripts, and would wrap them. The margin takes the spare columns back.
+  // Ink overestimates the width of some scripts, and would wrap them. So the box is too wide, and a negative margin
+  // cancels the extra width.
   const spare = 2 * children.length;
   const style = { width: width + spare, marginRight: -spare, height, flexShrink: 0 };
   return createElement('ink-text', { style }, children);

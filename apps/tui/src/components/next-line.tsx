@@ -1,10 +1,10 @@
 import type { ReactElement } from 'react';
 import { Box } from 'ink';
-import { nextLabel, type Advice } from '../layout/screen-layout.js';
+import { nextLabel, type NextLineLayout } from '../layout/screen-layout.js';
 import { Row, Rows } from './row.js';
 
 /** What to do next, below the reason for it. */
-export function NextLine({ advice }: { readonly advice: Advice }): ReactElement {
+export function NextLine({ advice }: { readonly advice: NextLineLayout }): ReactElement {
   const { rows, why, action } = advice;
   return (
     <Box flexDirection="column" justifyContent="flex-end" height={rows} flexShrink={0}>

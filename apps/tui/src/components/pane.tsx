@@ -56,7 +56,10 @@ export function Pane({ outline, children }: PaneProps): ReactElement {
   );
 }
 
-/** Ink's style `round`, in the colour of the theme. A frame's colour runs from corner to corner, which is quicker. */
+/**
+ * Ink's style `round`, in the colour of the theme. A frame's left corner switches the colour on, and its right corner
+ * switches it off, because escape codes around each `─` would cost Ink time.
+ */
 function roundBorder(border: Border, theme: Theme): NonNullable<BoxProps['borderStyle']> {
   const [on, off] = quiet('─', theme).split('─');
   return {

@@ -14,11 +14,11 @@ export function useScreenLayout(display: Display): ScreenLayout {
 
 /** The returned function gives the same object for as long as the layout is equal. */
 function steadyLayoutOf(display: Display): () => ScreenLayout {
-  let shown = display.shown();
+  let lastState = display.shown();
   let layout = display.layout();
   return () => {
-    if (display.shown() === shown) return layout;
-    shown = display.shown();
+    if (display.shown() === lastState) return layout;
+    lastState = display.shown();
     const latest = display.layout();
     if (!isDeepStrictEqual(latest, layout)) layout = latest;
     return layout;

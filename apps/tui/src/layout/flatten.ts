@@ -1,8 +1,9 @@
-// Turns a layout into lines without Ink, which `screen()` cannot wait for. A test requires that the components agree.
+// Turns a layout into lines for `screen()`, which is synchronous and so cannot use Ink. A test checks that the components
+// draw the same lines.
 import { blank, line, type Line, type Size } from './line.js';
 import { edgeColumns, insideOf } from './pane.js';
 import { menuGap, type Outline, type Region } from './region.js';
-import { nextLabel, type Advice, type Bar, type ScreenLayout } from './screen-layout.js';
+import { nextLabel, type NextLineLayout, type Bar, type ScreenLayout } from './screen-layout.js';
 import { beside } from './stack.js';
 import { fit, lineWidth } from './width.js';
 
@@ -53,7 +54,7 @@ function outlined(outline: Outline, body: readonly Line[]): Line[] {
   return exactly([top, ...body.map((row) => [...quiet('│'), ...row, ...quiet(' │')]), bottom], size);
 }
 
-function adviceLines({ rows, why, action }: Advice): Line[] {
+function adviceLines({ rows, why, action }: NextLineLayout): Line[] {
   const labelled = action.lines.length === 0 ? [] : beside([nextLabel], action.lines, lineWidth(nextLabel));
   return [...Array<Line>(rows - why.lines.length - labelled.length).fill(blank), ...why.lines, ...labelled];
 }

@@ -9,9 +9,9 @@ export interface PaneContent {
   readonly about?: string | Line;
   /** Which part of a list is visible, if it scrolls. It takes the place of `about`. */
   readonly position?: string;
-  /** A remark at the right of the upper edge. */
+  /** At the right of the upper edge. Only `viewPane` shows it. */
   readonly note?: string;
-  /** A remark in the lower edge of the frame. */
+  /** In the lower edge of the frame. */
   readonly remark?: string;
   readonly lines: readonly Line[];
   /** A pane within this one, below its lines. */

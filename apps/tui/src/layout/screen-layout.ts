@@ -10,8 +10,8 @@ export interface ScreenLayout {
   readonly view: Region;
   /** The result of a command, or the completions while one is typed. */
   readonly result?: PaneRegion | undefined;
-  readonly next?: Advice | undefined;
-  readonly commandLine?: Prompt;
+  readonly next?: NextLineLayout | undefined;
+  readonly commandLine?: CommandLineLayout;
   readonly footer?: Bar;
 }
 
@@ -22,7 +22,7 @@ export interface Bar {
 }
 
 /** The Next line, which stands at the bottom of its rows. */
-export interface Advice {
+export interface NextLineLayout {
   readonly rows: number;
   readonly why: RowsRegion;
   /** It stands beside `nextLabel`. */
@@ -31,7 +31,7 @@ export interface Advice {
 
 export const nextLabel: Line = line(' Next  ', 'strong');
 
-export interface Prompt {
+export interface CommandLineLayout {
   readonly line: Line;
   /** An error that is too long for the footer. It covers the rows above the line, and moves nothing. */
   readonly error: RowsRegion;

@@ -97,14 +97,14 @@ interface Needs {
 }
 
 function needsOf(systems: readonly System[], model: Model, width: number): Needs {
-  const paneOf = (system: System, columns: number): Needs['panes'][number] => {
+  const needsOfPane = (system: System, columns: number): Needs['panes'][number] => {
     if (system === 'bank') return { system, columns, lines: bankRows(model), leastLines: bankRows(model) };
     const inside = columns - borderSizes.frame.columns;
     return { system, columns, lines: tokenRows(model, inside), leastLines: tokenRows(model, inside, 1) };
   };
-  const panes = systems.map((system) => paneOf(system, width));
+  const panes = systems.map((system) => needsOfPane(system, width));
   const lines = panes.reduce((sum, pane) => sum + pane.lines, 0);
-  const halves = [paneOf('bank', Math.floor(width / 2)), paneOf('tokens', Math.ceil(width / 2))];
+  const halves = [needsOfPane('bank', Math.floor(width / 2)), needsOfPane('tokens', Math.ceil(width / 2))];
   const linesBeside = Math.max(...halves.map((pane) => pane.lines));
   const isSideBySide = systems.length > 1 && width >= wideColumns && linesBeside <= lines;
   if (isSideBySide) {

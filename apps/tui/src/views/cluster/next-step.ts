@@ -4,7 +4,7 @@ import { quoted } from '../../input/completion.js';
 import { clean } from '../../layout/clean.js';
 import { join, line, type Line, type Size } from '../../layout/line.js';
 import { rowsOf } from '../../layout/region.js';
-import { nextLabel, type Advice } from '../../layout/screen-layout.js';
+import { nextLabel, type NextLineLayout } from '../../layout/screen-layout.js';
 import { lineWidth } from '../../layout/width.js';
 import { wrap, wrapLine } from '../../layout/wrap.js';
 import { latest } from '../../model/latest.js';
@@ -29,7 +29,7 @@ export function nextRows({ columns, rows }: Size): number {
 }
 
 /** The Next line, with its explanation above it, in exactly `rows` rows. An explanation that is too long is cut. */
-export function adviceOf(scene: Scene, { columns, rows }: Size): Advice {
+export function adviceOf(scene: Scene, { columns, rows }: Size): NextLineLayout {
   const { why = '', action } = nextStep(scene);
   const actionColumns = columns - lineWidth(nextLabel);
   const actionLines = wrapLine(action, actionColumns);
