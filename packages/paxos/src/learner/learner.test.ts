@@ -46,7 +46,9 @@ describe('a commit of another block than the accepted one', () => {
   }
 
   test.each([1, 2])("stops the server if its ballot, of round %i, is not above the vote's", (round) => {
-    expect(() => setUp().deliver('S2', commitOf(other, round))).toThrow('is for the block that is chosen at height 1');
+    expect(() => setUp().deliver('S2', commitOf(other, round))).toThrow(
+      'is for another block than the one chosen at height 1',
+    );
   });
 
   test("makes the server fetch that block if its ballot is above the vote's", () => {

@@ -156,7 +156,8 @@ export class Learner<T> {
     if (accepted?.block.height !== height || compareBallots(accepted.ballot, ballot) < 0) return;
     assertNoFork(
       accepted.block.hash === hash,
-      () => `the vote under ballot ${showBallot(accepted.ballot)} is for the block that is chosen at height ${height}`,
+      () =>
+        `the vote under ballot ${showBallot(accepted.ballot)} is for another block than the one chosen at height ${height}`,
     );
   }
 

@@ -126,7 +126,10 @@ export class Log {
    */
   skipTo(head: Head): void {
     invariant(head.index >= this.head.index, 'a snapshot includes every command of the log that it replaces');
-    assertNoFork(head.config.height >= this.head.config.height, () => 'a snapshot brings back no earlier membership');
+    assertNoFork(
+      head.config.height >= this.head.config.height,
+      () => 'a snapshot has an earlier membership than the log',
+    );
     this.head = head;
     this.accepted = undefined;
     this.mostVoters.see(head.config.members);
@@ -186,8 +189,11 @@ export class Log {
       block.height === height + 1 && sameBallot(block.previous, ballot),
       () => `block ${block.height} does not continue the log, which ends at ${height}`,
     );
-    assertNoFork(block.index === index, () => `block ${block.height} follows ${index} commands, not ${block.index}`);
-    assertNoFork(block.time >= time, () => `block ${block.height} is not dated before the block below it`);
+    assertNoFork(
+      block.index === index,
+      () => `block ${block.height} counts ${block.index} earlier commands, but the log has ${index}`,
+    );
+    assertNoFork(block.time >= time, () => `block ${block.height} is dated before the block below it`);
     this.#context.effects.put(multiKeys.block(block.height), { type: 'block', block });
   }
 }

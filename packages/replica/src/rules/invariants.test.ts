@@ -60,9 +60,9 @@ describe('a second proposal of a ballot for a height', () => {
 });
 
 test.each([
-  ['skips an index', { index: 3 }, 'block 2 follows 2 commands, not 3'],
-  ['repeats an index', { index: 1 }, 'block 2 follows 2 commands, not 1'],
-  ['goes back in time', { time: 499 }, 'block 2 is not dated before the block below it'],
+  ['skips an index', { index: 3 }, 'block 2 counts 3 earlier commands, but the log has 2'],
+  ['repeats an index', { index: 1 }, 'block 2 counts 1 earlier commands, but the log has 2'],
+  ['goes back in time', { time: 499 }, 'block 2 is dated before the block below it'],
 ])('a block that %s stops the server before it is committed', (_, fields, message) => {
   const s = setUp();
   expect(() => s.learn(fields)).toThrow(message);
@@ -87,7 +87,7 @@ describe("a peer's snapshot", () => {
     const s = setUp();
     const { config } = s.head;
     s.learn({ members: s.membersWith('S4', { since: 2 }) });
-    expect(() => install(s, { config })).toThrow('a snapshot brings back no earlier membership');
+    expect(() => install(s, { config })).toThrow('a snapshot has an earlier membership than the log');
   });
 });
 
