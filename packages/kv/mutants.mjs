@@ -1061,8 +1061,8 @@ export const mutants = [
     name: 'a client that forgets an unknown outcome',
     rule: 'unknown outcomes are said to be so',
     file: 'src/client/remote/remote-call.ts',
-    find: 'callFailed(this.#call.method, error, definite, stated)',
-    replace: 'callFailed(this.#call.method, error, true, stated)',
+    find: 'callFailed(this.#call.method, error, definite, earlier)',
+    replace: 'callFailed(this.#call.method, error, true, earlier)',
     killedBy: retries('has an unknown outcome'),
   },
   {

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { connect } from '@synod/client';
+import { connect, type CallOptions, type SynodClient } from '@synod/client';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
-import { openKv } from '@synod/kv';
+import { openKv, type FullKv } from '@synod/kv';
 import { Bank, cleanup, RegisterTestCluster, serveBank } from '@synod/transport/testing';
 import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from './run-main.js';
@@ -219,6 +219,54 @@ test.each(allStatuses)(
     expect([write, drop]).toEqual([{ tag: [1, 'S1'] }, { tag: [1, 'S1'] }]);
   },
 );
+
+test('the error of each client names a 404, although its last attempt has got no answer', async () => {
+  const { address } = await startStore();
+  const registers = [{ key: 'key', writer: 'S1', replicas: ['S1'] }];
+  const cluster = opened(await RegisterTestCluster.serve({ nodes: ['S1'], registers }));
+  const bank = await serveBank(new Bank({ homes: { S1: 'S1', S2: 'S1' } }));
+  opened({ close: () => bank.close(1) });
+  const limit = { timeoutMs: 1_500 };
+
+  /** Makes a call through a proxy that has served the client, then answers 404 three times, and then falls silent. */
+  async function errorOf<Client extends { close(): unknown }>(
+    target: string,
+    open: (proxy: string) => Promise<Client>,
+    call: (client: Client) => Promise<unknown>,
+  ): Promise<string> {
+    const proxy = opened(await SmallProxy.before(target));
+    const client = opened(await open(proxy.address));
+    proxy.fault = { status: 404 };
+    proxy.mostAnswers = 3;
+    proxy.dropConnections();
+    return String(await call(client).catch((error: unknown) => error));
+  }
+  const ofKv = (call: (kv: FullKv) => Promise<unknown>) => {
+    const open = async (endpoints: string) => {
+      const kv = await openKv({ endpoints, logger });
+      await kv.get('key');
+      return kv;
+    };
+    return errorOf(address, open, call);
+  };
+  const ofClient = (target: string, call: (client: SynodClient, limit?: CallOptions) => Promise<unknown>) => {
+    const open = async (proxy: string) => {
+      const client = connect(proxy);
+      await call(client);
+      return client;
+    };
+    return errorOf(target, open, (client) => call(client, limit));
+  };
+
+  const errors = await Promise.all([
+    ofKv((kv) => kv.get('key', limit)),
+    ofKv((kv) => kv.lock('lock', () => {}, limit)),
+    ofKv((kv) => kv.backup(join(newFolder(), 'backup'), limit)),
+    ofClient(bank.address, ({ ledger }, options) => ledger.balance('S1', options)),
+    ofClient(cluster.node('S1').address, (client, options) => client.registers.layout(undefined, options)),
+  ]);
+  expect(errors).toEqual(errors.map(() => expect.stringContaining('HTTP status code 404')));
+});
 
 describe('a command exits with an unknown outcome if a proxy replaces the response', () => {
   test.each([403, 404, 502])('to a put by HTTP %i', async (status) => {

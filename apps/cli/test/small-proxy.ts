@@ -22,6 +22,8 @@ export interface Fault {
 /** An HTTP/2 proxy in front of one server, which can be made to answer by itself. */
 export class SmallProxy {
   fault: Fault | undefined;
+  /** Once the proxy has given this many answers of its own, it leaves the requests that a fault concerns unanswered. */
+  mostAnswers = Infinity;
   /** The paths of the requests that were passed on, and of those that the proxy has answered. */
   readonly passed: string[] = [];
   readonly answered: string[] = [];
@@ -85,6 +87,7 @@ export class SmallProxy {
   }
 
   #answer(near: ServerHttp2Stream, path: string, { status }: Fault): void {
+    if (this.answered.length >= this.mostAnswers) return;
     this.answered.push(path);
     near.respond({ ':status': status, 'content-type': 'text/html' });
     near.end('<html>a page of the proxy</html>');

@@ -16,6 +16,8 @@ export interface ErrorFields {
   readonly summary?: string;
   /** What is wrong, without the file, field or method that the message begins with, and without `outcome`. */
   readonly problem?: string;
+  /** Why an earlier attempt has failed, if a timeout or a cancellation has ended the last one. */
+  readonly earlierProblem?: string;
   /** The peer which remembers that another disk has superseded this node's. */
   readonly supersededAccordingTo?: NodeId;
 }

@@ -4,7 +4,7 @@ import { choose, type Chooser } from '../routing/choose.js';
 import { isSilent } from './hedging.js';
 import type { Effect, OperationState } from './operation-state.js';
 import { isOfServer } from '../routing/reconnecting-session.js';
-import { isMisdirected, mayTryAgain } from './retry.js';
+import { isMisdirected, isTimeout, mayTryAgain } from './retry.js';
 import type { Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
 import { isRefusal } from '../routing/server-health.js';
@@ -182,7 +182,10 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const asked = { isRead: this.#isRead, repeatable: this.#call.retryIndefinite };
     if (!mayTryAgain(error, asked)) return this.#settle(error);
     // `no_quorum` is more informative than a later `unavailable` from another server.
-    if (error.code !== 'unavailable' || !error.definite || this.#problem?.code !== 'no_quorum') this.#problem = error;
+    const hidesNoQuorum = error.code === 'unavailable' && error.definite && this.#problem?.code === 'no_quorum';
+    // A lookup of the layout that times out says less than an earlier failure, such as a proxy's answer.
+    const hidesCause = error.code === 'unavailable' && isTimeout(error) && this.#problem?.code === 'unavailable';
+    if (!hidesNoQuorum && !hidesCause) this.#problem = error;
     this.#failures++;
     // Tries each candidate once before it backs off.
     if (this.#failures % candidates > 0) return this.#attempt(now);

@@ -1,4 +1,5 @@
 import { SynodError, type ErrorCode } from '@synod/kernel';
+import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { Backoff } from './backoff.js';
 import type { Deadline } from './deadline.js';
 import { pause } from './pause.js';
@@ -6,6 +7,11 @@ import { pause } from './pause.js';
 /** Whether the same request may succeed a little later, at the same server. */
 export function isPassing(error: unknown): boolean {
   return error instanceof SynodError && (error.code === 'unavailable' || error.code === 'not_ready');
+}
+
+/** Whether the error says only that time has run out, at one server or at all that were asked. */
+export function isTimeout({ code, cause }: SynodError): boolean {
+  return code === 'deadline' || (cause instanceof SynodError && cause.code === 'deadline');
 }
 
 /** The errors of a server that was the wrong one to ask, or whose configuration differs from the known layout. */
@@ -31,7 +37,7 @@ export function mayTryAgain(
 
 /**
  * Repeats `attempt` until the deadline, as long as it certainly had no effect and failed only because the server is
- * unavailable or not ready. Rejects with the last error.
+ * unavailable or not ready. Rejects with the last error. If that is a timeout, it also names the failure before it.
  */
 export async function retry<T>(deadline: Deadline, closed: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   const backoff = new Backoff();
@@ -45,10 +51,18 @@ export async function retry<T>(deadline: Deadline, closed: AbortSignal, attempt:
       if (!(error instanceof SynodError && error.definite)) throw error;
       // A try that had next to no time must not hide why the earlier ones failed.
       if (absence && isHopeless && error.code === 'deadline') throw absence;
-      if (!isPassing(error)) throw error;
-      absence = error;
+      const failure = absence && isTimeout(error) ? withEarlier(error, absence) : error;
+      if (!isPassing(error)) throw failure;
+      if (!absence || !isTimeout(error)) absence = error;
       await pause(deadline.rest(backoff.next()).timeoutMs, deadline.signal, closed);
-      if (deadline.passed) throw error;
+      if (deadline.passed) throw failure;
     }
   }
+}
+
+function withEarlier(timeout: SynodError, earlier: SynodError): SynodError {
+  if (isTimeout(earlier)) return timeout;
+  const message = `${earlier.message} (last attempt: ${timeout.message})`;
+  const error = new SynodError(timeout.code, message, { cause: timeout.cause });
+  return withFields(error, { ...fieldsOf(timeout), earlierProblem: earlier.message });
 }

@@ -2,6 +2,7 @@
 // one. So the server keeps no state for it, and a restart of the home only makes one request fail.
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { checkFunction } from '@synod/kernel/internal/arguments';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { warningsOf } from '@synod/ledger/internal/statement-warnings';
 import type { AccountId, Movement } from '@synod/ledger';
 import { pause } from '../calls/pause.js';
@@ -132,7 +133,8 @@ class Follower {
         return await this.#fetchOnce(request);
       } catch (error) {
         if (!this.#isTemporary(error)) throw error;
-        this.#warnOfDelay(error.code === 'deadline' ? 'its home does not answer' : error.message);
+        const silence = fieldsOf(error).earlierProblem ?? 'its home does not answer';
+        this.#warnOfDelay(error.code === 'deadline' ? silence : error.message);
         this.#unconfirmedRequestsLeft = 0;
       }
       await this.#source.wait(pollMs);

@@ -5,7 +5,7 @@ import { Backoff } from '../calls/backoff.js';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
 import type { Homes } from './homes.js';
-import { isPassing } from '../calls/retry.js';
+import { isPassing, isTimeout } from '../calls/retry.js';
 import type { ServerLink } from '../routing/server-link.js';
 import { isRefusal } from '../routing/server-health.js';
 import type { Timed } from '../calls/timer-wheel.js';
@@ -140,7 +140,8 @@ export class TransferCall implements Timed {
     if (!(error instanceof SynodError)) throw error;
     // A definite answer says nothing about a try that was lost before it.
     if (!error.definite) this.#unanswered = true;
-    this.#lastProblem = error;
+    // A timeout says less than an earlier failure, such as a proxy's answer.
+    if (!this.#lastProblem || !isTimeout(error)) this.#lastProblem = error;
     if (isPassing(error)) this.#tryAgain();
     else if (finalWhateverHappened.has(error.code) || !this.#unanswered) this.#settle(error);
     else this.#settle(new SynodError(error.code, error.message, { definite: false, cause: error }));

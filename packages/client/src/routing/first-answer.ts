@@ -88,10 +88,10 @@ function probeIfDue<T>(link: ServerLink, ask: Ask<T>): void {
 
 /**
  * Chooses the error to report when all servers have failed. A temporary failure takes precedence: a server of another
- * kind refuses a service that it lacks, which says nothing about the servers that are down.
+ * kind refuses a service that it lacks, which says nothing about the servers that are down. Of the temporary failures, a timeout says least.
  */
 function whatWentWrong(problems: readonly Error[]): Error {
-  const mayPass = problems.findLast((problem) => isPassing(problem) || hasCode(problem, 'deadline'));
+  const mayPass = problems.findLast(isPassing) ?? problems.findLast((problem) => hasCode(problem, 'deadline'));
   const last = problems.at(-1)!;
   if (!mayPass || hasCode(last, 'cancelled')) return last;
   return new SynodError('unavailable', `no server answers: ${mayPass.message}`, { cause: mayPass });

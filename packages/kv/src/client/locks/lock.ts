@@ -1,6 +1,7 @@
 // Locks and elections: how long a caller waits, when it queues again, and which error it gets if it does not get the lock.
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { checkFunction, checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
 import type { LockOptions } from '../../protocol/api.js';
@@ -209,7 +210,7 @@ class Acquisition {
       case 'outage':
         return this.#outage;
       case 'unanswered':
-        return unanswered(this.#name, this.#timeoutMs);
+        return unanswered(this.#name, this.#timeoutMs, fieldsOf(failure).earlierProblem);
       case 'failure':
         return failure;
     }
@@ -246,9 +247,8 @@ function busy(name: string, timeoutMs: number): SynodError {
   return Object.assign(error, { busy: true });
 }
 
-function unanswered(name: string, timeoutMs: number): SynodError {
+function unanswered(name: string, timeoutMs: number, problem: string | undefined): SynodError {
   const cause = new SynodError('unavailable', 'the store did not answer');
-  return new SynodError('deadline', `the lock ${name} may be free, but ${cause.message} within ${timeoutMs} ms`, {
-    cause,
-  });
+  const finding = `the lock ${name} may be free, but ${cause.message} within ${timeoutMs} ms`;
+  return new SynodError('deadline', problem === undefined ? finding : `${finding}: ${problem}`, { cause });
 }

@@ -39,6 +39,8 @@ export interface DownloadOptions {
 export async function downloadBackup(file: string, options: DownloadOptions): Promise<void> {
   const { addresses, timeoutMs, signal, served = new ServedMethods() } = options;
   const deadline = realClock.now() + timeoutMs;
+  /** The last failure of each address, other than a timeout. */
+  const causes = new Map<string, SynodError>();
   for (;;) {
     const failures: SynodError[] = [];
     for (const address of addresses) {
@@ -47,7 +49,9 @@ export async function downloadBackup(file: string, options: DownloadOptions): Pr
         return await writeFile(file, partsFrom(address, { ...options, served }));
       } catch (error) {
         if (!(error instanceof SynodError) || signal?.aborted) throw error;
-        failures.push(withAddress(error, address));
+        const earlier = error.code === 'deadline' ? causes.get(address) : undefined;
+        if (error.code !== 'deadline') causes.set(address, error);
+        failures.push(withAddress(earlier ? withEarlier(error, earlier) : error, address));
       }
     }
     const mayPass = failures.some(isTransient);
@@ -109,6 +113,10 @@ function explained(error: SynodError): SynodError {
   if (code === status.DATA_LOSS) return new SynodError('corrupt', details, { cause: error });
   const lacksRoom = hasCode(error, 'resource_exhausted') && details.includes('no room');
   return lacksRoom ? error : translated(error);
+}
+
+function withEarlier(timeout: SynodError, earlier: SynodError): SynodError {
+  return new SynodError(timeout.code, `${earlier.message} (last attempt: ${timeout.message})`, { cause: timeout });
 }
 
 function withAddress(error: SynodError, address: string): SynodError {

@@ -2,6 +2,7 @@
 // must not be `definite` if any attempt may have had an effect. Say that S1 commits a put, and the connection breaks
 // before the answer. Sending the put to S2 could overwrite a later write, so the call fails with an unknown outcome.
 import { SynodError } from '@synod/kernel';
+import { withFields, withoutOutcome } from '@synod/kernel/internal/error-fields';
 import { after, every, type KvClock } from '../../common/clock.js';
 import { EtcdError, hasCode, isFromServer, isTransient } from '../../protocol/errors.js';
 import {
@@ -15,6 +16,7 @@ import {
 import { callFailed } from './call-failed.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import type { Attempt } from './pending-call.js';
+import { tellsMore } from './telling-failure.js';
 import { follow } from '../../common/signals.js';
 
 const timing = {
@@ -60,8 +62,8 @@ export class RemoteCall<M extends Method> {
   #stopTicks = (): void => {};
   #refusals: Refusals | undefined;
   #failure: SynodError | undefined;
-  /** The last failure that a server has stated itself, such as the lack of a majority. */
-  #stated: SynodError | undefined;
+  /** The failure that says most about the cause. Of several that say as much, this is the last. */
+  #mostTelling: SynodError | undefined;
   #latest: Link | undefined;
   #attempts = 0;
   #failures = 0;
@@ -157,7 +159,8 @@ export class RemoteCall<M extends Method> {
     if (error instanceof SynodError) this.#definite &&= error.definite || this.#readOnly;
     if (hasCode(error, 'cancelled')) return this.#giveUp(error as SynodError);
     if (!mayRetry) return this.#refused(error);
-    if (isFromServer(error)) this.#stated = error as SynodError;
+    if (!this.#mostTelling || !tellsMore(this.#mostTelling, error as SynodError))
+      this.#mostTelling = error as SynodError;
     // The deadline cuts the last attempt short, which must not hide that a server has diverged.
     const hasDiverged = this.#failure instanceof EtcdError && this.#failure.refusal === 'diverged';
     if (!hasDiverged || !hasCode(error, 'deadline')) this.#failure = error as SynodError;
@@ -205,8 +208,12 @@ export class RemoteCall<M extends Method> {
     const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
     const definite = this.#hadNoEffect;
     const isAsGiven = error.code === 'cancelled' && error.definite === definite;
-    const stated = isFromServer(error) ? undefined : this.#stated;
-    this.#fail(isAsGiven ? error : callFailed(this.#call.method, error, definite, stated));
+    const telling = this.#mostTelling;
+    const earlier = telling && tellsMore(telling, error) ? telling : undefined;
+    const failure = isAsGiven ? error : callFailed(this.#call.method, error, definite, earlier);
+    // A wait for a lock cancels its request at its own time limit, and then needs the cause for its own error.
+    if (telling && error.code === 'cancelled') withFields(failure, { earlierProblem: withoutOutcome(telling) });
+    this.#fail(failure);
   }
 
   #fail(error: unknown): void {
