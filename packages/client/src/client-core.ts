@@ -6,6 +6,7 @@ import { numberOf } from './calls/arguments.js';
 import { Deadline } from './calls/deadline.js';
 import { Hedging } from './calls/hedging.js';
 import { QuorumReadBatches } from './register/quorum-read-batches.js';
+import { WatchWarner } from './register/watch-warner.js';
 import { Layout } from './routing/layout.js';
 import { readSources, type CallOptions, type ConnectOptions } from './options.js';
 import { Servers } from './routing/servers.js';
@@ -19,6 +20,8 @@ export class ClientCore {
   /** The timers of all operations in flight: for an answer, a deadline or the next try. */
   readonly wheel = new TimerWheel();
   readonly batches: QuorumReadBatches;
+  /** @internal */
+  readonly watchWarner = new WatchWarner();
   /** Reads of registers ask a majority of the replicas, not one server. */
   readonly readsFromReplicas: boolean;
   readonly #timeoutMs: number;

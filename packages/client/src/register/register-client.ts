@@ -200,8 +200,8 @@ export class RegisterHandle {
 
   /**
    * Streams the current value, then newer values once a majority holds them. Tags increase, but values may be skipped.
-   * If the replica fails or lags, the stream moves to another one, without a time limit. It ends when `options.signal`
-   * aborts.
+   * If the replica fails or lags, the stream moves to another one, without a time limit. After ten seconds or more without a
+   * working replica, it gives the process warning `SYNOD_REGISTER_UNREACHABLE`. It ends when `options.signal` aborts.
    *
    * @throws {@link SynodError} `unknown_key` if the register is not configured.
    */

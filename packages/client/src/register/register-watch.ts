@@ -6,6 +6,7 @@ import { Backoff } from '../calls/backoff.js';
 import { choose, type Chooser } from '../routing/choose.js';
 import type { ClientCore } from '../client-core.js';
 import { WatchWatchdog } from './watch-watchdog.js';
+import type { WatchObserver } from './watch-warner.js';
 import { registerTraffic } from './register-traffic.js';
 import { pause } from '../calls/pause.js';
 import { isMisdirected } from '../calls/retry.js';
@@ -41,12 +42,14 @@ export async function* watchRegister(
   checkString('key', key);
   const backoff = new Backoff();
   const replicas = new Replicas(core, key);
+  const observer = core.watchWarner.observerOf(key);
   let last: RegisterValue | undefined;
   while (!signal?.aborted) {
     try {
       await pause(backoff.next(), signal, core.closed);
       const link = await replicas.next(signal);
-      for await (const value of watchAt(link, core, key, { signal, watchdogMs })) {
+      for await (const value of watchAt(link, core, key, observer, { signal, watchdogMs })) {
+        observer.reached();
         backoff.reset();
         replicas.agreed();
         if (last && !isLaterTag(value.tag, last.tag)) continue;
@@ -56,6 +59,7 @@ export async function* watchRegister(
     } catch (error) {
       if (signal?.aborted) return;
       if (!(error instanceof SynodError) || !replicas.mayGoOn(error)) throw error;
+      observer.failed(error);
     }
   }
 }
@@ -67,15 +71,18 @@ async function* watchAt(
   link: ServerLink,
   core: ClientCore,
   key: string,
+  observer: WatchObserver,
   { signal, watchdogMs }: WatchOptions & { readonly watchdogMs: number },
 ): AsyncGenerator<RegisterValue> {
-  const watchdog = new WatchWatchdog(core, key, watchdogMs, signal);
+  const watchdog = new WatchWatchdog(core, key, watchdogMs, signal, observer);
   try {
     for await (const value of link.calls.registers.watch(key, { signal: watchdog.signal })) {
       watchdog.received(value);
       yield value;
     }
-    if (!signal?.aborted) link.health.failed(performance.now());
+    if (signal?.aborted) return;
+    link.health.failed(performance.now());
+    observer.failed();
   } finally {
     watchdog.giveUp();
   }

@@ -1,10 +1,11 @@
-import type { SynodError } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import { isLaterTag } from '@synod/register/vocabulary';
 import type { Tag } from '@synod/register';
 import type { OperationOutcome } from '@synod/transport/client';
 import { ask, strange } from '../calls/ask.js';
 import type { ClientCore } from '../client-core.js';
 import { registerTraffic } from './register-traffic.js';
+import type { WatchObserver } from './watch-warner.js';
 import type { Timed } from '../calls/timer-wheel.js';
 
 /**
@@ -20,17 +21,19 @@ export class WatchWatchdog implements Timed {
   readonly #key: string;
   readonly #everyMs: number;
   readonly #given: AbortSignal | undefined;
+  readonly #observer: WatchObserver;
   readonly #over = new AbortController();
   readonly #abort = (): void => this.giveUp();
   #received: { readonly tag: Tag | undefined } | undefined;
   #found: Tag | undefined;
 
   /** Aborting `given` stops the watchdog. */
-  constructor(core: ClientCore, key: string, everyMs: number, given: AbortSignal | undefined) {
+  constructor(core: ClientCore, key: string, everyMs: number, given: AbortSignal | undefined, observer: WatchObserver) {
     this.#core = core;
     this.#key = key;
     this.#everyMs = everyMs;
     this.#given = given;
+    this.#observer = observer;
     given?.addEventListener('abort', this.#abort);
     core.wheel.set(this, performance.now() + everyMs);
     if (given?.aborted || core.closed.aborted) this.giveUp();
@@ -50,9 +53,14 @@ export class WatchWatchdog implements Timed {
     if (!this.#received || isLaterTag(this.#found, this.#received.tag)) return this.giveUp();
     const command = { type: 'read', key: this.#key } as const;
     ask(this.#core, registerTraffic, command, { signal: this.signal }, tagOf).then(
-      (tag) => (this.#found = tag),
-      // A failed read is no evidence that the replica withholds anything.
-      () => undefined,
+      (tag) => {
+        this.#found = tag;
+        this.#observer.reached();
+      },
+      (error: unknown) => {
+        // A failed read is no evidence that the replica withholds anything, so the watch stays there.
+        if (error instanceof SynodError && error.code !== 'cancelled') this.#observer.failed(error);
+      },
     );
     this.#core.wheel.set(this, performance.now() + this.#everyMs);
   }

@@ -1,0 +1,72 @@
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
+import { ClientCore } from '../client-core.js';
+import { watchRegister } from './register-watch.js';
+import { WatchWarner, type WatchObserver } from './watch-warner.js';
+import { testClusters, three } from '../../test/test-cluster.js';
+
+const testCluster = testClusters(afterEach);
+afterEach(() => void jest.restoreAllMocks());
+
+const lostRoute = new SynodError('unavailable', 'HTTP status code 404');
+const timeout = new SynodError('deadline', 'too late');
+
+function setUp() {
+  const warnings: string[] = [];
+  jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+  let now = 0;
+  const failAt = (observer: WatchObserver, seconds: number[], error: SynodError): void => {
+    for (const second of seconds) {
+      now = second * 1_000;
+      observer.failed(error);
+    }
+  };
+  return { warnings, warner: new WatchWarner(() => now), failAt };
+}
+
+test('a watch warns after ten seconds, and names the failure before its timeouts', () => {
+  const { warnings, warner, failAt } = setUp();
+  const watch = warner.observerOf('a');
+  failAt(watch, [0, 1], lostRoute);
+  failAt(watch, [9], timeout);
+  expect(warnings).toEqual([]);
+  failAt(watch, [10], timeout);
+  expect(warnings).toEqual(['the watch of "a" cannot reach its register, and keeps trying: HTTP status code 404']);
+});
+
+test('the watches of one client warn once a minute in all', () => {
+  const { warnings, warner, failAt } = setUp();
+  const watches = [warner.observerOf('a'), warner.observerOf('b')];
+  for (const second of [0, 1, 10, 69]) for (const watch of watches) failAt(watch, [second], lostRoute);
+  expect(warnings).toHaveLength(1);
+  failAt(watches[1]!, [70], lostRoute);
+  expect(warnings).toHaveLength(2);
+});
+
+test('neither short outages nor a stall of the process give a warning', () => {
+  const { warnings, warner, failAt } = setUp();
+  const watch = warner.observerOf('a');
+  failAt(watch, [0, 1, 9], lostRoute);
+  watch.reached();
+  failAt(watch, [11, 100], lostRoute);
+  expect(warnings).toEqual([]);
+});
+
+test('a watch whose replicas are all gone warns', async () => {
+  const { warnings } = setUp();
+  const { node } = await testCluster();
+  const core = new ClientCore({ servers: three.map((id) => node(id).address) });
+  let now = 0;
+  jest.replaceProperty(core, 'watchWarner', new WatchWarner(() => (now += 10_000)));
+  try {
+    const values = watchRegister(core, 'one/a', {});
+    await values.next();
+    values.next().catch(() => {});
+    for (const id of three) await node(id).hangUp();
+    await until(() => warnings.length > 0, 'the watch has warned');
+    expect(warnings[0]).toMatch(/^the watch of "one\/a" cannot reach its register/);
+  } finally {
+    core.close();
+  }
+});
