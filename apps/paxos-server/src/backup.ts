@@ -56,6 +56,20 @@ export const ledger: System<LedgerRecord> = {
     return checkStatementIndex(image, settings.accounts);
   },
 
+  async decidedBlocks(image) {
+    const { head } = await readHome(image);
+    return {
+      height: head?.height ?? 0,
+      async idAt(height) {
+        if (height === head?.height) return head.hash;
+        for await (const [, record] of recordsIn(image, paxosKeys.block(height), codec)) {
+          if (record.kind === 'block') return record.block.hash;
+        }
+        return undefined;
+      },
+    };
+  },
+
   async plan(images, configFile) {
     const cluster = await loadCluster(configFile);
     const store = storeConfiguration(cluster);

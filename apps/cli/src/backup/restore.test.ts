@@ -1,18 +1,19 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from '@jest/globals';
+import { afterAll, describe, expect, test } from '@jest/globals';
 import { readCluster } from '@synod/cluster';
 import { ByteWriter } from '@synod/kernel';
 import { transferCodec, type LedgerRecord } from '@synod/ledger';
 import { makeBlock, noBallot, paxosKeys } from '@synod/paxos';
-import { firstHead, multiKeys, type MultiRecord } from '@synod/paxos/multi';
+import { advance, firstHead, multiKeys, type MultiRecord } from '@synod/paxos/multi';
 import { configurationKey } from '@synod/server';
 import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
 import type { Image, System } from '@synod/server/internal/backup';
 import { runMain } from '../../test/run-main.js';
+import { requireNoFork } from './fork-sides.js';
 import { generationOf } from './plan.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'));
@@ -127,6 +128,68 @@ test('a replica commits the accepted block with the highest ballot', async () =>
   };
   const log = (await restored(replica, [voter(1), voter(2)])).get(multiKeys.log);
   expect(log).toMatchObject({ accepted: undefined, head: { height: 1, index: 2, watermarks: [{ session: 0 }] } });
+});
+
+describe('the sides of a fork', () => {
+  const ballot = { round: 1, server: 'S1' };
+
+  /** A replica's store whose blocks have these times and all the same ballot. It lacks those below `first`. */
+  function replicaWith(times: number[], { isLastDecided = true, first = 1 } = {}): Image {
+    const records: Record<string, MultiRecord> = {};
+    let head = firstHead([]);
+    for (const [place, time] of times.entries()) {
+      const height = place + 1;
+      const block = { height, ballot, previous: head.ballot, index: 0, time, batches: [], members: undefined };
+      records[multiKeys.block(height)] = { type: 'block', block };
+      if (isLastDecided || height < times.length) head = advance(head, block);
+    }
+    const accepted = isLastDecided ? undefined : ballot;
+    records[multiKeys.log] = { type: 'log', head, promised: ballot, accepted, applied: 0 };
+    records[multiKeys.snapshots] = { type: 'snapshots', current: undefined, lastId: 0, first, garbage: [], drafts: [] };
+    return imageOf(replica, 'S1', records);
+  }
+
+  function ledgerWith(times: number[]): Image {
+    const records: Record<string, LedgerRecord> = {};
+    let previous = readCluster(configuration, { file }).ledger.genesis;
+    for (const [place, time] of times.entries()) {
+      const block = makeBlock({ height: place + 1, previous, ballot, entries: [], time }, transferCodec);
+      records[paxosKeys.block(block.height)] = { kind: 'block', block };
+      records[paxosKeys.head] = { kind: 'head', height: block.height, hash: block.hash, time };
+      previous = block.hash;
+    }
+    return imageOf(ledger, 'S1', records);
+  }
+
+  async function compare(system: Pick<System, 'decidedBlocks'>, images: Image[]): Promise<void> {
+    const blocks = await Promise.all(images.map((image) => system.decidedBlocks!(image)));
+    await requireNoFork(blocks.map((each, place) => ({ name: `d${place + 1}`, blocks: each })));
+  }
+
+  describe.each([
+    ['replica', replica, replicaWith],
+    ['ledger', ledger, ledgerWith],
+  ])('of a %s', (_, system, storeWith) => {
+    test('are named, apart from a log that ends before the fork', async () => {
+      const stores = [[1, 2], [1, 5, 6, 7], [1], [1, 5, 6]].map((times) => storeWith(times));
+      await expect(compare(system, stores)).rejects.toThrow(
+        'side 1 is d2 (up to block 4) and d4 (up to block 3); side 2 is d1 (up to block 2); ' +
+          'no side can be told for d3 (up to block 1).',
+      );
+    });
+
+    test('are not found in logs that differ only in length', async () => {
+      const stores = [[1, 2], [], [1, 2, 3], [1, 2, 3]].map((times) => storeWith(times));
+      await expect(compare(system, stores)).resolves.toBeUndefined();
+    });
+  });
+
+  test.each([
+    ['was only accepted', replicaWith([1, 9], { isLastDecided: false })],
+    ['awaits deletion', replicaWith([1, 9, 10], { first: 3 })],
+  ])('are not found in a block that %s', async (_, store) => {
+    await expect(compare(replica, [store, replicaWith([1, 2])])).resolves.toBeUndefined();
+  });
 });
 
 test('a register gets its newest cell, also if that is a tombstone on another node', async () => {

@@ -7,6 +7,7 @@ import { groupsAmong, type Group } from '@synod/register/internal/layouts';
 import { generationKey } from '@synod/server';
 import type { Image } from '@synod/server/internal/backup';
 import { readBackup, type Backup } from './backup-file.js';
+import { requireNoFork, type NamedLog } from './fork-sides.js';
 import { adviseOnDamage, readDisks, systemOf, type Disk } from './verify.js';
 
 type NamedBackup = Backup & { readonly path: string };
@@ -36,6 +37,7 @@ export async function readSurvivors<T>(
     }
     return readDisks(directories, async (disks) => {
       await requireOneCluster(disks);
+      await requireNoFork(await logsOf(disks, directories));
       for (const backup of backups) await requireBackupOf(disks, backup);
       const images = [...disks, ...backups.flatMap((backup) => backup.images)];
       return use({ images, servers: disks.map(({ server }) => server), backups });
@@ -65,6 +67,15 @@ async function requireOneCluster(disks: readonly Disk[]): Promise<void> {
   if (new Set(disks.map(({ server }) => server)).size < disks.length) {
     throw wrong('two of the directories belong to the same server: name only the newer one');
   }
+}
+
+async function logsOf(disks: readonly Disk[], directories: readonly string[]): Promise<NamedLog[]> {
+  const logs: NamedLog[] = [];
+  for (const [place, disk] of disks.entries()) {
+    const blocks = await systemOf(disks).decidedBlocks?.(disk);
+    if (blocks) logs.push({ name: directories[place]!, blocks });
+  }
+  return logs;
 }
 
 async function requireBackupOf(disks: readonly Disk[], { path, images }: NamedBackup): Promise<void> {

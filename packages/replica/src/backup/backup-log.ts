@@ -5,11 +5,12 @@ import {
   firstHead,
   multiKeys,
   multiRecordCodec as codec,
+  type Block,
   type Config,
   type Head,
   type MultiRecord,
 } from '@synod/paxos/multi';
-import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
+import { corrupt, recordsIn, type DecidedBlocks, type Image } from '@synod/server/internal/backup';
 import type { StoreNoteFields } from '../apply/store-note.js';
 import { diverged } from '../comparison/findings.js';
 
@@ -102,6 +103,28 @@ export async function readLog(image: Image): Promise<Log> {
     if (record.type === 'log' || record.type === 'snapshots') log = { ...log, ...record };
   }
   return log;
+}
+
+/**
+ * Reads the decided blocks of a store. A block is identified by its time as well as its ballot, because a server whose
+ * disk was rolled back can use a ballot again.
+ */
+export async function decidedBlocks(image: Image): Promise<DecidedBlocks> {
+  const { head, first, current } = await readLog(image);
+  const idOf = ({ ballot, time }: Block | Head): string => `${ballot.round} ${ballot.server} ${time}`;
+  return {
+    height: head.height,
+    async idAt(height) {
+      if (height === head.height) return idOf(head);
+      if (height === current?.head.height) return idOf(current.head);
+      // A record below `first` awaits deletion, and may be a block that was only accepted.
+      if (height < first) return undefined;
+      for await (const [, record] of recordsIn(image, multiKeys.block(height), codec)) {
+        if (record.type === 'block') return idOf(record.block);
+      }
+      return undefined;
+    },
+  };
 }
 
 /** The chunks of the log's snapshot, from `from` up to but excluding `to`. */

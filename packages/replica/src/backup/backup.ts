@@ -5,6 +5,7 @@ import { counted } from '@synod/kernel/internal/narrator';
 import { type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
 import { format } from '../encoding/format.js';
 import {
+  decidedBlocks,
   divergenceIn,
   inSession0,
   longestLog,
@@ -45,6 +46,8 @@ export const replica: System<MultiRecord> = {
     const message = await divergenceIn({ image });
     return message === undefined ? [] : [{ kind: 'diverged', isMended: false, message, names: [] }];
   },
+
+  decidedBlocks,
 
   async plan(images, configFile) {
     return planReplica(images, await loadCluster(configFile));

@@ -73,6 +73,14 @@ export interface RepairableFault {
   readonly names: readonly string[];
 }
 
+/** The decided blocks in one server's store. */
+export interface DecidedBlocks {
+  /** The height of the last one, or 0 if there is none. */
+  readonly height: number;
+  /** Identifies the block at a height from 1 to `height`. Undefined if the store does not have that block. */
+  idAt(height: number): Promise<string | undefined>;
+}
+
 /** How to verify and restore the backups of one kind of server: the ledger, the registers or the replica. */
 export interface System<R = unknown> {
   readonly name: 'ledger' | 'registers' | 'replica';
@@ -94,6 +102,8 @@ export interface System<R = unknown> {
    * `check`.
    */
   findFaults?(image: Image): Promise<RepairableFault[]>;
+  /** Lets `synod recover` compare the logs of data directories. Registers have no log, and lack this method. */
+  decidedBlocks?(image: Image): Promise<DecidedBlocks>;
   /** Reads the configuration file. Rejects with `SynodError` `config` if it is invalid or does not suit the images. */
   plan(images: readonly Image[], configFile: string): Promise<NewCluster<R>>;
 }
