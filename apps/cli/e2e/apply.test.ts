@@ -335,6 +335,37 @@ test('an empty disk with the old file, whose new peers were down, advises the re
   expect(await read('a/1')).toBe('one');
 }, 60_000);
 
+test('an empty disk with the old file names that as a possible cause, if keys have moved among the same servers', async () => {
+  const ids = ['S1', 'S2', 'S3', 'S4'];
+  async function fileWith(name: string, x: string[], y: string[]): Promise<string> {
+    const servers = ids.map((id) => ({ id, address: addressOf(id) }));
+    const registers = Object.entries({ x, y }).map(([key, readers]) => ({ key, writer: 'any', readers }));
+    const file = join(folder, `${name}.yaml`);
+    await writeFile(file, JSON.stringify({ cluster: 'moving', servers, registers }));
+    return file;
+  }
+  const old = await fileWith('old', ['S1', 'S2', 'S3'], ['S3', 'S4']);
+  const next = await fileWith('next', ['S2', 'S3', 'S4'], ['S1', 'S4']);
+  await stop(...running.keys());
+  for (const id of ids) await rm(join(folder, id), { recursive: true, force: true });
+  await start(old, ids);
+  await until(async () => (await runMain('status', '--config', old)).code === 0, 'the cluster serves');
+  expect(await apply(next)).toMatchObject({ code: 0 });
+  await stop(...ids);
+  await rm(join(folder, 'S1'), { recursive: true });
+  await start(old, ['S1']);
+  await start(next, ['S2', 'S3', 'S4']);
+  await until(async () => (await status()).stdout.includes('or is copying their data'), 'S1 has met its peers');
+  const now = performance.now.bind(performance);
+  jest.spyOn(performance, 'now').mockImplementation(() => now() + 10_000);
+  const advice = /possibly because its file is outdated: .* restart S1 with the new file/;
+  await until(async () => advice.test((await status()).stdout), 'the status advises a restart');
+
+  await stop('S1');
+  await start(next, ['S1']);
+  await until(async () => (await status()).code === 0, 'S1 has recovered');
+}, 60_000);
+
 test('a restart after a change of layout makes no peer log a refusal, whichever file it has', async () => {
   const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4']);
   await start(next, ['S4']);

@@ -8,6 +8,7 @@ import { LayoutFinisher } from './layout-finisher.js';
 import type { LayoutFollower } from './layout-follower.js';
 import type { PeerAddresses } from './peer-addresses.js';
 import type { RegisterHandler } from './register-handler.js';
+import { StalledCopy } from './stalled-copy.js';
 import type { TokenHandler } from './token-handler.js';
 
 /** The parts of a node that depend on its layout. */
@@ -34,6 +35,7 @@ export class CurrentLayout {
   readonly #instruments: Instruments;
   readonly #parts: Parts;
   readonly #finisher: LayoutFinisher;
+  readonly #stalledCopy: StalledCopy;
   readonly #closing = new AbortController();
   #phase: Phase = 'recovering';
   #layout: Layout | undefined;
@@ -52,6 +54,7 @@ export class CurrentLayout {
     this.#instruments = instruments;
     this.#parts = parts;
     this.#finisher = new LayoutFinisher(instruments, parts.follower, parts.gate);
+    this.#stalledCopy = new StalledCopy(instruments.server);
   }
 
   /** Undefined until the machine reports one. Until then the node goes by its file. */
@@ -87,6 +90,11 @@ export class CurrentLayout {
     const { server } = this.#instruments;
     const cause = `its file is outdated: the cluster's layout has ${this.#unknownNode}, and the file has not`;
     return `${server} is waiting because ${cause}. Restart ${server} with the new file while its peers run`;
+  }
+
+  /** Names an outdated file as a possible cause, if this node goes by its file and its `cells` have long stood still. */
+  whyPossiblyOutdated(cells: number): string | undefined {
+    return this.#layout ? undefined : this.#stalledCopy.observe(cells, performance.now());
   }
 
   /** Makes the node go by a layout that the machine reports. The machine may report the same stage again. */

@@ -222,6 +222,7 @@ async function progressOf(parts: NodeParts, responds: (member: NodeId) => boolea
   return {
     hasMajority: replicaSetsOf(self, current.config).every(hasQuorum),
     whyNotAdmitted: waitsAsNewNode ? `${self} is a new node, and ${waitsForLayout}` : current.whyOutdated,
+    possibleCause: current.whyPossiblyOutdated(cells),
     warning: layoutChange && warnings[layoutChange],
     layout: { number, isChanging: layoutChange !== undefined },
   };

@@ -192,6 +192,8 @@ export interface Progress {
    * for the operator.
    */
   readonly refusals?: readonly string[];
+  /** @internal A sentence on what else may keep a new disk from entering a cluster that has served. */
+  readonly possibleCause?: string | undefined;
   /** A problem that needs an operator's attention, but does not make the server unready. */
   readonly warning?: string | undefined;
   /**

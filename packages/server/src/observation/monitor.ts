@@ -115,7 +115,7 @@ export class Monitor {
     return `another history of this cluster runs on ${others.toSorted().join(', ')}: see link-other-history in the log`;
   }
 
-  #whyWaiting({ refusals = [] }: Progress): string {
+  #whyWaiting({ refusals = [], possibleCause }: Progress): string {
     const unlinked = this.#links.missing.map(({ peer }) => peer);
     const wait = explainWait({
       self: this.#self,
@@ -125,6 +125,7 @@ export class Monitor {
       missing: unlinked.filter((peer) => !this.#application.mayHaveOtherId?.(peer)),
       entry: this.#entry,
       address: this.#members.boundAddress,
+      possibleCause,
     });
     return [wait, ...refusals, ...this.joinProblems()].join('; ');
   }

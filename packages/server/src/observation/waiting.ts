@@ -24,9 +24,11 @@ export interface Wait {
    * This server's peer address, for the command that the explanation suggests. Undefined if the option `listen` is set.
    */
   readonly address: string | undefined;
+  /** See `Progress.possibleCause`. */
+  readonly possibleCause?: string | undefined;
 }
 
-export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT' }: Wait): string {
+export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT', possibleCause }: Wait): string {
   const hasServed = [...claims.values()].some(({ founding }) => founding.length > 0);
   const blockers = hasServed ? [] : initialMembersThatJoin(claims);
   if (blockers.length > 0) return `${self} is waiting for ${blockedFirstStart(blockers, claims)}`;
@@ -41,16 +43,18 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   if (entry === 'join') {
     return `${self} is waiting to join: it must reach a leader, and its id and address must be free. ${otherwise}`;
   }
-  if (missing.length === 0) return `${self} is waiting for its peers to record its disk, or is copying their data`;
-  const names = missing.join(', ');
   // A cluster id does not prove that the first start is over. Restored register servers get one, and become voters, as
   // soon as a majority has met, but still wait for the rest.
   const isFirstStart = !hasServed || claims.get(self)?.view?.role === 'voter';
+  const hint = possibleCause === undefined || isFirstStart ? '' : `. ${possibleCause}`;
+  if (missing.length === 0)
+    return `${self} is waiting for its peers to record its disk, or is copying their data${hint}`;
+  const names = missing.join(', ');
   const subject = isFirstStart ? 'the first start of a cluster' : 'a new disk';
   const start = `start ${names} with the same configuration, or if that is done, check the address and the network`;
   const mayLackBackup = isFirstStart && isRestored(claims);
   const step = mayLackBackup ? `restore the same backup for ${names} unless that is done, and ${start}` : start;
-  return `${self} is waiting for ${names}, because ${subject} needs more than a majority: ${step}`;
+  return `${self} is waiting for ${names}, because ${subject} needs more than a majority: ${step}${hint}`;
 }
 
 /**

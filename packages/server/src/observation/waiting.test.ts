@@ -1,0 +1,14 @@
+import { expect, test } from '@jest/globals';
+import type { HistoryClaim } from '@synod/kernel';
+import { explainWait } from './waiting.js';
+
+test.each([
+  ['a new disk whose peers are all linked', ['disk'], [], true],
+  ['a new disk that misses a peer', ['disk'], ['S3'], true],
+  ['a first start', [], ['S3'], false],
+])('a possible cause is named only in a cluster that has served: %s', (_, founding, missing, isNamed) => {
+  const claims = new Map([['S2', { founding } as Partial<HistoryClaim> as HistoryClaim]]);
+  const possibleCause = 'Its file may be outdated';
+  const text = explainWait({ self: 'S1', claims, missing, entry: 'configured', address: undefined, possibleCause });
+  expect(text.endsWith(`. ${possibleCause}`)).toBe(isNamed);
+});
