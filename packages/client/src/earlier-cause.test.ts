@@ -1,12 +1,13 @@
 // A call that waits for a lookup repeats it until its own deadline. A lookup that times out must not hide why an
 // earlier one has failed.
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { freeAddresses } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
-import { connect, type SynodClient } from './index.js';
+import type { SynodClient } from './index.js';
 import { Homes } from './ledger/homes.js';
 import { Layout } from './routing/layout.js';
+import { clusters } from '../test/cluster.js';
 
+const cluster = clusters(afterEach);
 afterEach(() => void jest.restoreAllMocks());
 
 const limit = { timeoutMs: 300 };
@@ -20,11 +21,6 @@ test.each([
   const fail = (): Promise<never> => Promise.reject(answers.shift() ?? timeout);
   jest.spyOn(Layout.prototype, 'ask').mockImplementation(fail);
   jest.spyOn(Homes.prototype, 'ofSender').mockImplementation(fail);
-  const [address] = await freeAddresses(1);
-  const client = connect(address!);
-  try {
-    await expect(call(client)).rejects.toThrow('HTTP status code 502');
-  } finally {
-    client.close();
-  }
+  const { client } = await cluster(1);
+  await expect(call(client())).rejects.toThrow('HTTP status code 502');
 });

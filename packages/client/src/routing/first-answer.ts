@@ -88,7 +88,8 @@ function probeIfDue<T>(link: ServerLink, ask: Ask<T>): void {
 
 /**
  * Chooses the error to report when all servers have failed. A temporary failure takes precedence: a server of another
- * kind refuses a service that it lacks, which says nothing about the servers that are down. Of the temporary failures, a timeout says least.
+ * kind refuses a service that it lacks, which says nothing about the servers that are down. Of the temporary
+ * failures, a timeout says least.
  */
 function whatWentWrong(problems: readonly Error[]): Error {
   const mayPass = problems.findLast(isPassing) ?? problems.findLast((problem) => hasCode(problem, 'deadline'));
