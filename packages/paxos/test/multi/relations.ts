@@ -107,7 +107,7 @@ function afterWrite(history: LogHistory, fact: FactOf<'recovered' | 'stored'>): 
   // A crash may have come between a write and its report, so a recovered vote can be older than the promise.
   const isAllowed = fact.kind === 'recovered' || compareBallots(vote.ballot, before) >= 0;
   ensure(isAllowed, 'a promise is kept', () => `${server} votes for ${showBallot(vote.ballot)}`);
-  return withProposal(next, server, vote, disk);
+  return withVote(withProposal(next, server, vote), vote.block.height, vote.ballot, disk);
 }
 
 /** An acceptor that is at `height` must know its latest vote for the next block, and have no vote beyond that. */
@@ -138,10 +138,13 @@ function afterSending(history: LogHistory, { server, disk, message }: FactOf<'se
   if (message.type === 'promise') {
     ensure(compareBallots(promiseOf(history, disk), message.ballot) >= 0, 'a promise is durable first', problem);
   }
-  if (message.type === 'accepted') {
-    // The step that votes may go on to commit the block, and then stores no vote.
-    const isDurable = message.height < history.chain.length || hasVoted(history, disk, message.ballot, message.height);
+  // The step that votes may go on to commit the block, and then stores no vote.
+  if (message.type === 'accepted' && message.height >= history.chain.length) {
+    // It may also vote again under a higher ballot, and then stores only that vote, which stands for both.
+    const stored = proposalsAt(history, message.height).filter(({ votes }) => votes.includes(disk));
+    const isDurable = stored.some(({ ballot }) => compareBallots(ballot, message.ballot) >= 0);
     ensure(isDurable, 'a vote is durable first', problem);
+    return withVote(history, message.height, message.ballot, disk);
   }
   if (message.type !== 'accept') return history;
   checkProposal(history, server, message);
@@ -157,7 +160,9 @@ function checkProposal(history: LogHistory, server: NodeId, { ballot, block }: V
   const subject = () => `${server} proposes for the height ${block.height} under ${showBallot(ballot)}`;
   const hasPromised = (disk: string) => compareBallots(promiseOf(history, disk), ballot) >= 0;
   ensure(isMajority(history, config, hasPromised), 'a majority has promised each ballot that proposes', subject);
-  if (block.members && sameBallot(block.ballot, ballot)) checkChange(history, config, block, subject);
+  // A deposed leader may still act on a request that its successor has answered, but only at a height that is decided.
+  const isOpen = block.height >= history.chain.length;
+  if (isOpen && block.members && sameBallot(block.ballot, ballot)) checkChange(history, config, block, subject);
   for (const lower of proposalsAt(history, block.height)) {
     if (compareBallots(lower.ballot, ballot) >= 0 || lower.block === nameOfBlock(block)) continue;
     const mayVote = (disk: string) =>
@@ -167,13 +172,20 @@ function checkProposal(history: LogHistory, server: NodeId, { ballot, block }: V
   }
 }
 
-function withProposal(history: LogHistory, server: NodeId, { ballot, block }: Vote, voter?: string): LogHistory {
+function withProposal(history: LogHistory, server: NodeId, { ballot, block }: Vote): LogHistory {
   const atHeight = history.proposals[block.height] ?? {};
   const known = atHeight[showBallot(ballot)] ?? { ballot, block: nameOfBlock(block), votes: [] };
   const problem = () => `${server} has a second one for the height ${block.height} under ${showBallot(ballot)}`;
   ensure(known.block === nameOfBlock(block), 'a ballot proposes one block for a height', problem);
-  const proposal = voter === undefined ? known : { ...known, votes: withItem(known.votes, voter) };
-  const proposals = { ...history.proposals, [block.height]: withEntry(atHeight, showBallot(ballot), proposal) };
+  const proposals = { ...history.proposals, [block.height]: withEntry(atHeight, showBallot(ballot), known) };
+  return { ...history, proposals };
+}
+
+function withVote(history: LogHistory, height: number, ballot: Ballot, voter: string): LogHistory {
+  const atHeight = history.proposals[height]!;
+  const known = atHeight[showBallot(ballot)]!;
+  const proposal = { ...known, votes: withItem(known.votes, voter) };
+  const proposals = { ...history.proposals, [height]: withEntry(atHeight, showBallot(ballot), proposal) };
   return { ...history, proposals };
 }
 
