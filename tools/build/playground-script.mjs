@@ -34,7 +34,8 @@ const patches = [
   {
     file: 'packages/paxos/src/acceptor/acceptor.ts',
     find: "effects.put(paxosKeys.promised, { kind: 'promised', ballot, height });",
-    replace: "if (!isOff('store-promise')) effects.put(paxosKeys.promised, { kind: 'promised', ballot, height });",
+    replace: `if (isOff('store-promise')) unwrittenPromises.set(effects, ballot);
+    else effects.put(paxosKeys.promised, { kind: 'promised', ballot, height });`,
   },
 ];
 
@@ -47,7 +48,7 @@ const ruleSwitches = {
   name: 'rule-switches',
   setup(bundler) {
     const unapplied = new Set(patches);
-    const importOfSwitch = `import { isOff } from ${JSON.stringify(join(sources, 'run', 'rules.ts'))};`;
+    const importOfSwitch = `import { isOff, unwrittenPromises } from ${JSON.stringify(join(sources, 'run', 'rules.ts'))};`;
     bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const own = patches.filter(({ file }) => join(repository, file) === path);
       if (own.length === 0) return undefined;

@@ -205,7 +205,7 @@ describe('a rule', () => {
     await pay(page, 'S1', 'S2', '150');
     await settled(page);
     await cellShows(page, 'S3 Chain', '#1');
-    await cellShows(page, 'S3 Promised', '–');
+    await cellShows(page, 'S3 Promised', '(1, S1) in memory');
     await shows(page, 'A run of your own rarely shows any harm');
     expect(await overflowing(page)).toEqual([]);
 

@@ -6,6 +6,7 @@ export function transfer(from: string, to: string, amount: number): Action {
 }
 
 export const shortage: Lesson = {
+  name: 'shortage',
   title: 'A shortage starts a round',
   setup: { system: 'bank', servers: 3, seed: 1 },
   rows: ['Promised', 'Accepted', 'Chain', 'Local log', 'Balances'],
@@ -60,6 +61,7 @@ export const shortage: Lesson = {
 };
 
 export const duel: Lesson = {
+  name: 'duel',
   title: 'Two proposers duel',
   setup: { system: 'bank', servers: 3, seed: 1 },
   rows: ['Promised', 'Accepted', 'Chain', 'Local log'],
@@ -104,6 +106,7 @@ export const duel: Lesson = {
 };
 
 export const dyingProposer: Lesson = {
+  name: 'dying-proposer',
   title: 'The proposer dies after one accept',
   setup: { system: 'bank', servers: 3, seed: 1 },
   rows: ['Promised', 'Accepted', 'Chain', 'Local log'],
@@ -159,6 +162,7 @@ export const dyingProposer: Lesson = {
 };
 
 export const minority: Lesson = {
+  name: 'minority',
   title: 'A minority cannot commit',
   setup: { system: 'bank', servers: 5, seed: 1 },
   rows: ['Chain', 'Local log', 'Pending'],
@@ -207,6 +211,7 @@ export const minority: Lesson = {
 };
 
 export const lyingDisk: Lesson = {
+  name: 'lying-disk',
   title: 'A disk that lies breaks an invariant',
   setup: { system: 'bank', servers: 3, seed: 1 },
   rows: ['Chain', 'Local log', 'Client'],

@@ -3,6 +3,7 @@ import { transfer } from './bank-lessons.js';
 import type { Director, Lesson } from './lesson.js';
 
 export const firstRound: Lesson = {
+  name: 'first-round',
   title: 'Why and how servers agree',
   setup: { system: 'bank', servers: 3, seed: 1 },
   rows: ['Promised', 'Accepted', 'Chain', 'Local log', 'Pending'],

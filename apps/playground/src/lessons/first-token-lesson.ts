@@ -3,6 +3,7 @@ import type { Director, Lesson } from './lesson.js';
 import { read, write } from './token-lessons.js';
 
 export const firstToken: Lesson = {
+  name: 'first-token',
   title: 'How three servers keep one value',
   setup: { system: 'tokens', servers: 3, seed: 1 },
   rows: ['Tag of 101', 'Value of 101', 'Client'],

@@ -8,6 +8,8 @@ const patienceMs = 5_000;
 
 /** A real run, and the moments at which it stops to explain itself. */
 export interface Lesson {
+  /** Links name the lesson by it, so it never changes. */
+  readonly name: string;
   readonly title: string;
   readonly setup: Setup;
   /** The rule that it is about, if it is one of the two runs that show why a rule exists. */
@@ -16,6 +18,8 @@ export interface Lesson {
   readonly rows: readonly string[];
   /** Acts, waits for what the servers do, and names the moments. The first moment is the start of the run. */
   readonly direct: (director: Director) => Promise<void>;
+  /** Stops that were added after a release. They follow the last one, so that the moments of earlier links stay in place. */
+  readonly sequel?: (director: Director) => Promise<void>;
 }
 
 /** The parts of the page that a stop shows, in a lesson that introduces them one at a time. The ring is always shown. */
@@ -60,9 +64,10 @@ interface Wanted {
 }
 
 /** Rejects if one of the lesson's moments does not occur. */
-export async function recordLesson({ setup, direct }: Lesson): Promise<RecordedLesson> {
+export async function recordLesson({ setup, direct, sequel }: Lesson): Promise<RecordedLesson> {
   const director = new Director(new Run(setup));
   await direct(director);
+  await sequel?.(director);
   return director;
 }
 

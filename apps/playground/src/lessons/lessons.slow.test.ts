@@ -7,7 +7,7 @@ import type { RuleName } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
 import { payableTransfer } from '../ui/advice.js';
 import { Director } from './lesson.js';
-import { course, lessonOn, lessons, placeOf } from './lessons.js';
+import { course, lessonOn, lessons, numberOf, placeOf } from './lessons.js';
 
 async function lesson(number: number) {
   const { run, moments } = await playLesson(number);
@@ -52,6 +52,17 @@ test.each([
 test('the course has each lesson once, and begins with the one for beginners', () => {
   expect(course).toEqual([9, 1, 2, 3, 4, 12, 13, 14, 15, 16, 17, 10, 5, 6, 18, 19, 7, 11, 8]);
   expect(course.map(placeOf).join(' ')).toBe('1 2 3 4 5 6a 6b 7a 7b 8a 8b 9 10 11 12a 12b 13 14 15');
+});
+
+// Links hold these names, so they must stay what they are.
+test('each lesson has the name and the number by which links open it', () => {
+  const names =
+    `shortage duel dying-proposer minority silent-node imposing-read failover lying-disk first-round first-token
+    isolated-leader adopt-block adopt-block-off keep-promise keep-promise-off store-promise store-promise-off write-back
+    write-back-off`.split(/\s+/);
+  expect(names.map(numberOf)).toEqual(lessons.map((_, index) => index + 1));
+  expect(placeOf(numberOf(6))).toBe('11');
+  expect(() => numberOf('gravity')).toThrow('There is no lesson gravity. The lessons are first-round, shortage,');
 });
 
 test('the first lesson commits its first block with two of three servers', async () => {
@@ -304,6 +315,20 @@ test('a leader in a minority commits nothing, and its command follows that of th
   expect([row(end, 'Commands'), answerAt(end, first)]).toEqual([Array(5).fill('x = 2, x = 1'), 'committed by block 2']);
 });
 
+test('a paused leader and its successor both believe that they lead, until the paused one resumes', async () => {
+  const { stop } = await lesson(11);
+  const leadersAt = (title: string) => stop(title).servers.filter(({ role }) => role === 'leader');
+  expect(leadersAt('Two servers believe that they lead')).toMatchObject([
+    { id: 'S4', state: 'paused' },
+    { id: 'S5', state: 'running' },
+  ]);
+  expect(
+    row(stop('Two servers believe that they lead'), 'Promised').filter((ballot) => ballot === '(3, S5)'),
+  ).toHaveLength(4);
+  expect(leadersAt('The higher ballot wins')).toMatchObject([{ id: 'S5' }]);
+  expect(row(stop('The higher ballot wins'), 'Commands')).toEqual(Array(5).fill('x = 2, x = 1, x = 3'));
+});
+
 /** The two runs of the lesson on a rule, after a check that they differ in nothing but the switch. */
 async function bothRuns(rule: RuleName) {
   const kept = await lesson(lessonOn(rule));
@@ -344,6 +369,27 @@ test.each(['keep-promise', 'store-promise'] as const)(
     expect([row(breach, 'Accepted')[1], heights(breach)]).toEqual(['block 1 under (1, S1)', [1, 0, 0]]);
   },
 );
+
+test.each(['keep-promise', 'store-promise'] as const)(
+  'the lesson on %s speaks of a higher ballot at S1 exactly where the table shows one',
+  async (rule) => {
+    const title = 'S2 accepts the block of S3';
+    for (const { stop, moments } of Object.values(await bothRuns(rule))) {
+      const { text } = moments.find((moment) => moment.title === title)!;
+      const isOutranked = row(stop(title), 'Promised')[0] === '(3, S1)';
+      expect(text.includes('S1 has moved on to a higher ballot')).toBe(isOutranked);
+    }
+  },
+);
+
+test('a promise that is not written is shown in memory until the crash, and a written one only on the disk', async () => {
+  const { kept, broken } = await bothRuns('store-promise');
+  const inMemoryAt = (title: string) => broken.stop(title).servers.map(({ unwrittenPromise }) => unwrittenPromise);
+  expect(inMemoryAt('S2 promises a higher ballot')).toEqual(['(1, S1)', '(2, S3)', '(2, S3)']);
+  expect(inMemoryAt('S2 restarts, and has forgotten')).toEqual(['(1, S1)', undefined, '(2, S3)']);
+  const keptViews = kept.run.recording.frames.flatMap(({ servers }) => servers);
+  expect(keptViews.filter(({ unwrittenPromise }) => unwrittenPromise)).toEqual([]);
+});
 
 test('a later read returns "new" too with the write-back, and "old" without it', async () => {
   const { kept, broken } = await bothRuns('write-back');

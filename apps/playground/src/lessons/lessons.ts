@@ -1,4 +1,4 @@
-import type { RuleName } from '../run/script.js';
+import { refusal, type RuleName } from '../run/script.js';
 import { duel, dyingProposer, lyingDisk, minority, shortage } from './bank-lessons.js';
 import { firstRound } from './first-lesson.js';
 import { firstToken } from './first-token-lesson.js';
@@ -7,7 +7,7 @@ import { failover, isolatedLeader } from './multi-paxos-lessons.js';
 import { adoptedBlock, keptPromise, storedPromise, writtenBack } from './rule-lessons.js';
 import { imposingRead, silentNode } from './token-lessons.js';
 
-/** Addresses name a lesson by its number, from 1, so a new one goes at the end. A lesson on a rule has one for each run. */
+/** Earlier links name a lesson by its number here, from 1, so a new one goes at the end. A lesson on a rule has one for each run. */
 export const lessons: readonly Lesson[] = [
   shortage,
   duel,
@@ -54,6 +54,14 @@ export function placeOf(number: number): string {
   const place = syllabus.findIndex((runs) => runs.includes(lesson)) + 1;
   if (!lesson.rule) return String(place);
   return lesson.setup.rulesOff ? `${place}b` : `${place}a`;
+}
+
+/** The number of the lesson that a link names. Throws `SynodError` if there is none. */
+export function numberOf(named: string | number): number {
+  const number = typeof named === 'number' ? named : lessons.findIndex(({ name }) => name === named) + 1;
+  if (lessons[number - 1]) return number;
+  const names = syllabus.flat().map(({ name }) => name);
+  throw refusal(`There is no lesson ${named}. The lessons are ${names.join(', ')}.`);
 }
 
 /** The number of the first run of the lesson on a rule. */

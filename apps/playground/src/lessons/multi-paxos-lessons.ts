@@ -6,6 +6,7 @@ function leaderIn({ servers }: Director): NodeId {
 }
 
 export const failover: Lesson = {
+  name: 'failover',
   title: 'A leader fails, and another takes over',
   setup: { system: 'multi-paxos', servers: 3, seed: 1 },
   rows: ['Promised', 'Accepted', 'Chain', 'Commands', 'Client'],
@@ -67,6 +68,7 @@ export const failover: Lesson = {
 };
 
 export const isolatedLeader: Lesson = {
+  name: 'isolated-leader',
   title: 'A leader is cut off in a minority',
   setup: { system: 'multi-paxos', servers: 5, seed: 1 },
   rows: ['Accepted', 'Commands', 'Client'],
@@ -112,6 +114,33 @@ export const isolatedLeader: Lesson = {
     director.stop(
       'The old leader follows the new one',
       `The links are back. ${first} and ${companion} have given up their own block 1 for the committed one. ${first} has passed "x = 1" on to ${second}, so it is block 2. No answer had to be taken back.`,
+    );
+  },
+  async sequel(director) {
+    const all = director.servers.map(({ id }) => id);
+    const paused = leaderIn(director);
+    await director.calm();
+    await director.act({ type: 'pause', server: paused });
+    director.stop(
+      `${paused} is paused`,
+      `A leader notices a broken link, and steps down. But now the process of ${paused} is suspended, as in a long garbage collection. It notices nothing, and its heartbeats stop.`,
+    );
+    const promise = await director.ended({ type: 'promise', says: 'became the leader' });
+    const successor = promise.to;
+    director.stop(
+      'Two servers believe that they lead',
+      `The others have elected ${successor} with a higher ballot. ${paused} has heard nothing of that, so both are marked as leader. Paxos does not prevent this. It is safe because a majority has promised to refuse the ballot of ${paused}.`,
+      promise,
+    );
+    await director.calm();
+    await director.act({ type: 'resume', server: paused });
+    await director.until(`${paused} follows`, () => director.server(paused).role === `follows ${successor}`);
+    await director.act({ type: 'submit', server: paused, command: 'x = 3' });
+    await director.answered(paused, 'done');
+    await director.stored('block 3', all);
+    director.stop(
+      'The higher ballot wins',
+      `${paused} has resumed, has found the higher ballot in the messages that waited for it, and follows ${successor}. A client has then sent it "x = 3", which ${successor} has committed as block 3. All chains are equal.`,
     );
   },
 };

@@ -5,15 +5,16 @@ import { transfer } from './bank-lessons.js';
 import type { Director, Lesson } from './lesson.js';
 import { read, write } from './token-lessons.js';
 
-interface RuleLesson extends Omit<Lesson, 'direct' | 'rule'> {
+interface RuleLesson extends Omit<Lesson, 'name' | 'direct' | 'rule'> {
   readonly rule: RuleName;
   readonly direct: (director: Director, hasRule: boolean) => Promise<void>;
 }
 
 function bothWays({ title, setup, rule, rows, direct }: RuleLesson): readonly [Lesson, Lesson] {
   return [
-    { title: `${title}: with the rule`, setup, rule, rows, direct: (director) => direct(director, true) },
+    { name: rule, title: `${title}: with the rule`, setup, rule, rows, direct: (director) => direct(director, true) },
     {
+      name: `${rule}-off`,
       title: `${title}: without it`,
       setup: { ...setup, rulesOff: [rule] },
       rule,
@@ -83,10 +84,7 @@ export const keptPromise = bothWays({
     await resendOlderBlock(director, hasRule, 'in spite of its promise');
     await finishNewerBlock(director, hasRule);
     if (!hasRule)
-      return showFork(
-        director,
-        'S3 relied on the report that S2 had accepted nothing. Because S2 broke its promise, that report was out of date.',
-      );
+      return showFork(director, 'S3 relied on the promise of S2, and S2 broke it by accepting the older block.');
     showAgreement(director, 'S3 relied on the report that S2 had accepted nothing. The promise kept that report true.');
   },
 });
@@ -101,7 +99,7 @@ export const storedPromise = bothWays({
       hasRule ? 'The rule: write a promise to disk' : 'Now a promise is only in memory',
       hasRule
         ? 'An acceptor must write its promise to disk before it sends it. Why wait for a slow disk? Watch one run with this rule, and then the same faults without it.'
-        : 'An acceptor should write its promise to disk before it sends it. In this run it keeps it in memory, so the row Promised stays empty. The payments and the faults are the same as with the rule.',
+        : 'An acceptor should write its promise to disk before it sends it. In this run it keeps it only in memory, as the row Promised will show. The payments and the faults are the same as with the rule.',
     );
     await proposeTwoBlocks(director);
     await director.act({ type: 'crash', server: 'S2' });
@@ -111,7 +109,7 @@ export const storedPromise = bothWays({
       hasRule ? 'S2 restarts, and remembers' : 'S2 restarts, and has forgotten',
       hasRule
         ? 'S2 has crashed and restarted, so its memory is gone. But it finds the promise to S3 on its disk, in the row Promised.'
-        : 'S2 has crashed and restarted, so its memory is gone, and with it the promise to S3. S3 cannot know that, and still relies on it.',
+        : 'S2 has crashed and restarted, so its memory is gone, and with it the promise to S3. Its row Promised is empty again. S3 cannot know that, and still relies on it.',
     );
     await resendOlderBlock(director, hasRule, 'because it knows of no promise');
     await finishNewerBlock(director, hasRule);
@@ -126,7 +124,7 @@ async function payAndPropose(director: Director): Promise<void> {
   await director.calm();
   director.stop(
     'Two payments compete for block 1',
-    'S1 has paid 10 and S3 has paid 20, each in its local log. They cannot reach each other. Each will soon be asked to pay 150, more than it has. It then starts a round, which would put its earlier payment into block 1. For a majority, each needs the vote of S2.',
+    'S1 has paid 10 and S3 has paid 20, each in its local log. They cannot reach each other. When asked to pay 150, each will be short, and propose its earlier payment as block 1. Each needs the vote of S2.',
   );
   await director.act(transfer('S1', 'S2', 150));
 }
@@ -172,9 +170,12 @@ async function resendOlderBlock(director: Director, hasRule: boolean, whyItAccep
 async function finishNewerBlock(director: Director, hasRule: boolean): Promise<void> {
   await director.act(isolate('S1'));
   const accept = await director.ended({ type: 'accept', from: 'S3', to: 'S2', says: 'stored' });
+  const reason = hasRule
+    ? 'S1 has moved on to a higher ballot, but S2 has not promised that one, and so accepts.'
+    : 'S2 has promised no higher ballot, and so accepts.';
   director.stop(
     'S2 accepts the block of S3',
-    'The links change once more, and S3 repeats its block with the payment of 20. Its ballot is the highest, so S2 accepts. That makes a majority, and S3 will commit it as block 1.',
+    `The links change once more, and S3 repeats its block with the payment of 20. ${reason} That makes a majority, and S3 will commit it as block 1.`,
     accept,
   );
   await director.stored('block 1', ['S3']);

@@ -10,6 +10,7 @@ export function read(server: string): Action {
 }
 
 export const silentNode: Lesson = {
+  name: 'silent-node',
   title: 'A silent node does not stop a read',
   setup: { system: 'tokens', servers: 3, seed: 1 },
   rows: ['Tag of 101', 'Value of 101', 'Client'],
@@ -57,6 +58,7 @@ export const silentNode: Lesson = {
 };
 
 export const imposingRead: Lesson = {
+  name: 'imposing-read',
   title: 'A read imposes what it has found',
   setup: { system: 'tokens', servers: 5, seed: 1 },
   rows: ['Tag of 101', 'Client'],

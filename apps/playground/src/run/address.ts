@@ -1,4 +1,4 @@
-// The part of the page's address after `#`, which holds a lesson's number or a whole run.
+// The part of the page's address after `#`, which holds a lesson's name or a whole run.
 import { Buffer } from 'node:buffer';
 import type { Time } from '@synod/kernel';
 import * as z from 'zod/mini';
@@ -9,10 +9,13 @@ const mostScriptBytes = 4 * 2 ** 20;
 /** An earlier page would replay a run with all rules on. So a run with a rule off has a format that such a page refuses. */
 const formats = { plain: 1, withRulesOff: 2 };
 
+const numberPattern = /^\d{1,15}(\.\d+)?$/;
+
 const sharedSchema = z.object({ format: z.number(), script: scriptSchema, fingerprint: z.number() });
 
 export interface Address {
-  readonly source: { readonly lesson: number } | { readonly script: Script; readonly fingerprint: number };
+  /** Earlier releases named a lesson by a number. */
+  readonly source: { readonly lesson: string | number } | { readonly script: Script; readonly fingerprint: number };
   /** The moment that is shown. */
   readonly cursor: Time | undefined;
   readonly showsHeartbeats: boolean;
@@ -45,15 +48,15 @@ export async function readAddress(address: string): Promise<Address> {
   };
   const packed = fields.get('run');
   if (packed !== null) return { ...view, source: readShared(await unpack(packed)) };
-  const lesson = numberIn(fields, 'lesson');
-  if (lesson === undefined) throw refusal('It names no lesson and holds no run. Its end may have been cut off.');
-  return { ...view, source: { lesson } };
+  const lesson = fields.get('lesson');
+  if (!lesson) throw refusal('It names no lesson and holds no run. Its end may have been cut off.');
+  return { ...view, source: { lesson: numberPattern.test(lesson) ? Number(lesson) : lesson } };
 }
 
 function numberIn(fields: URLSearchParams, name: string): number | undefined {
   const text = fields.get(name);
   if (text === null) return undefined;
-  if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw refusal(`Its field "${name}" is not a number from 0 up.`);
+  if (!numberPattern.test(text)) throw refusal(`Its field "${name}" is not a number from 0 up.`);
   return Number(text);
 }
 

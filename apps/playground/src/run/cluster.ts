@@ -151,14 +151,16 @@ export class Cluster<P extends Protocol> implements Host<P> {
   /** Returns `before` if nothing has changed. */
   #viewOf(server: NodeId, before: ServerView | undefined): ServerView {
     const state = this.faults.stateOf(server);
+    const process = state === 'down' ? undefined : this.#processes.get(server);
     const view: ServerView = {
       id: server,
       state,
       isSilent: this.faults.isSilent(server),
       hasLyingDisk: this.faults.hasLyingDisk(server),
       isWriting: this.#writing.has(server),
-      role: state === 'down' ? '' : (this.#processes.get(server)!.role?.() ?? ''),
+      role: process?.role?.() ?? '',
       disk: this.#disks.get(server)!,
+      unwrittenPromise: process?.unwrittenPromise?.(),
       calls: this.clients.callsAt(server),
     };
     const keys = Object.keys(view) as (keyof ServerView)[];

@@ -36,7 +36,7 @@ export const corrections: readonly Correction[] = [
   {
     rules: ['store-promise'],
     wrong: /^The .*, so that it refuses all lower ones/,
-    right: 'This row stays empty, because in this run a server keeps its promise only in memory',
+    right: 'In this run a server keeps its promise only in memory, so a crash empties this row',
   },
   {
     rules: ['keep-promise'],

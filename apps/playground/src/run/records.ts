@@ -75,6 +75,8 @@ export interface ServerView {
   /** What it is in the protocol, such as `leader`. Empty if all servers are alike. */
   readonly role: string;
   readonly disk: DiskView;
+  /** The ballot that it has promised in memory, if it will not write that promise to its disk. */
+  readonly unwrittenPromise: string | undefined;
   /** The requests of its clients, oldest first. */
   readonly calls: readonly CallView[];
 }

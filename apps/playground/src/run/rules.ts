@@ -1,5 +1,6 @@
 // The rules of the protocols that a run can switch off. The shipped machines have no such switches: the page's build
 // patches one line for each rule, so that it asks `isOff` (tools/build/playground-script.mjs).
+import type { Ballot } from '@synod/paxos';
 import type { RuleName, Setup, SystemName } from './script.js';
 
 interface Rule {
@@ -22,6 +23,9 @@ let offInThisStep: readonly RuleName[] = [];
 export function isOff(rule: RuleName): boolean {
   return offInThisStep.includes(rule);
 }
+
+/** The promise that a step has made only in memory, by the step's output. The patched line of `store-promise` sets it. */
+export const unwrittenPromises = new WeakMap<object, Ballot>();
 
 /** Several runs can be in progress at once, so their switches apply for one step of one machine at a time. */
 export function withRulesOff<T>(rulesOff: readonly RuleName[], step: () => T): T {

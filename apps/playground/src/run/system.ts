@@ -32,6 +32,8 @@ export interface Process<P extends Protocol> {
   readonly observer?: Observer<P>;
   /** See `ServerView.role`. */
   role?(): string;
+  /** See `ServerView.unwrittenPromise`. */
+  unwrittenPromise?(): string | undefined;
 }
 
 /** Connects a production machine to the page. It holds no rule of the protocol. */

@@ -4,10 +4,12 @@ import { LedgerAudit, ledgerMachine, showTransfer, transferKey } from '@synod/le
 import type { Account, LedgerProtocol, LedgerResult, Transfer, TransferCommand, TransferOutcome } from '@synod/ledger';
 import type { LedgerBlock } from '@synod/ledger';
 import type { LedgerTimers } from '@synod/ledger/internal/timers';
+import { showBallot } from '@synod/paxos';
 import { PaxosNarrator } from '@synod/paxos/internal/narrator';
 import type { Flight } from '@synod/simulator';
 import type { EndCall } from '../run/clients.js';
 import type { DiskView, SetView, Timer } from '../run/records.js';
+import { unwrittenPromises } from '../run/rules.js';
 import { refusal, type Request } from '../run/script.js';
 import type { Host, Process, System } from '../run/system.js';
 import { describeBlock, readBankDisk, viewOfBankDisk, type BankDisk } from './bank-disk.js';
@@ -64,11 +66,19 @@ export class Bank implements System<LedgerProtocol> {
       // A file decides when a queue is tried again, as in `synod run`.
       queueRounds: this.#file ? 'on-request' : 'automatic',
     });
+    let unwrittenPromise: string | undefined;
     return {
       definition,
       narrator: new PaxosNarrator(server, members, showTransfer),
       timerOf,
-      observer: { stepped: (input) => this.#ledger.stepped(server, input) },
+      observer: {
+        stepped: (input, output) => {
+          const ballot = unwrittenPromises.get(output);
+          if (ballot) unwrittenPromise = showBallot(ballot);
+          this.#ledger.stepped(server, input);
+        },
+      },
+      unwrittenPromise: () => unwrittenPromise,
     };
   }
 

@@ -132,6 +132,22 @@ export function Dialog({ title, onClose, children }: DialogProps): ReactNode {
   );
 }
 
+interface EyebrowProps {
+  readonly kind: 'lesson' | 'exercise';
+  readonly name: string;
+  readonly children: ReactNode;
+}
+
+/** The first line of the guide, with the name by which a link opens the lesson or the exercise. */
+export function Eyebrow({ kind, name, children }: EyebrowProps): ReactNode {
+  return (
+    <p className="eyebrow named">
+      <span>{children}</span>
+      <span title={`To link to this ${kind}, end the page’s address with #${kind}=${name}`}>{name}</span>
+    </p>
+  );
+}
+
 /** The properties that make a shape of a drawing work like a button. */
 export function asButton(label: string, onPress: () => void): Record<string, unknown> {
   return {

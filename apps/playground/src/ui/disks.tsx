@@ -41,7 +41,8 @@ export function Disks({ view }: ViewProps): ReactNode {
   const rowClasses = (row: string, ...others: (string | false)[]): string =>
     classes(...others, discussed && !discussed.includes(row) && 'undiscussed');
   const columnOf = ({ id, state }: ServerView): string => classes(state, violation?.server === id && 'violator');
-  const itemsOf = ({ disk }: ServerView, field: string): readonly Item[] => {
+  const itemsOf = ({ disk, unwrittenPromise }: ServerView, field: string): readonly Item[] => {
+    if (field === 'Promised' && unwrittenPromise) return [{ text: `${unwrittenPromise} in memory` }];
     const items = disk.fields[field]!;
     return stage ? items.map((item) => ({ ...item, text: item.beginnerText ?? item.text })) : items;
   };

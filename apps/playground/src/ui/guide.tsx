@@ -5,7 +5,7 @@ import { lessons, neighbourOf, placeOf } from '../lessons/lessons.js';
 import type { SetView } from '../run/records.js';
 import type { SystemName } from '../run/script.js';
 import { adviceFor } from './advice.js';
-import { Button, classes } from './controls.js';
+import { Button, classes, Eyebrow } from './controls.js';
 import { RuleGuide } from './rules.js';
 import { Explained } from './term.js';
 import { Retries, serversThatRetry } from './timers.js';
@@ -75,10 +75,10 @@ function LessonGuide({
   const nextLabel = motion === 'playing' ? 'Skip' : 'Next';
   const isEnd = isLast && neighbourOf(number, 1) === undefined;
   return (
-    <section className="panel guide" aria-label="Guide">
-      <p className="eyebrow">
+    <section className="panel guide whole" aria-label="Guide">
+      <Eyebrow kind="lesson" name={lessons[number - 1]!.name}>
         Lesson {placeOf(number)}, stop {index + 1} of {moments.length}
-      </p>
+      </Eyebrow>
       <div className={classes('moment', time !== cursor && !isLast && 'passed')} aria-live="polite">
         <h2>{title}</h2>
         <Explained key={time} text={text} />

@@ -288,8 +288,9 @@ describe('an address', () => {
     const player = await Player.create();
     await player.openLesson(3);
     await player.seek(1_600);
-    expect(await writeAddress(player.address)).toBe('#lesson=3&at=1600');
-    expect(await opened('#lesson=3&at=1600')).toMatchObject({ lesson: { number: 3 }, cursor: 1_600 });
+    expect(await writeAddress(player.address)).toBe('#lesson=dying-proposer&at=1600');
+    for (const address of ['#lesson=dying-proposer&at=1600', '#lesson=3&at=1600'])
+      expect(await opened(address)).toMatchObject({ lesson: { number: 3 }, cursor: 1_600 });
   });
 
   test('is refused wherever the run in it is cut off', async () => {

@@ -1,6 +1,6 @@
 import { SynodError, type Time } from '@synod/kernel';
 import { recordLesson, type Moment, type Stage } from '../lessons/lesson.js';
-import { course, lessons, neighbourOf } from '../lessons/lessons.js';
+import { course, lessons, neighbourOf, numberOf } from '../lessons/lessons.js';
 import { readAddress, type Address } from '../run/address.js';
 import type { Message, SetView } from '../run/records.js';
 import { Run, tooManyEvents } from '../run/run.js';
@@ -37,7 +37,7 @@ export interface PlayerState {
   readonly showsHeartbeats: boolean;
   /** The id of the message that was picked. Without one, the page shows the last that has arrived. */
   readonly picked: number | undefined;
-  /** The lesson that was shown last, by its number in addresses. `moments` is undefined once a person has left it. */
+  /** The lesson that was shown last, by its number. `moments` is undefined once a person has left it. */
   readonly lesson: { readonly number: number; readonly moments: readonly Moment[] | undefined };
   readonly notice: Notice | undefined;
   /** Whether something is being done that may take a while, such as a replay. */
@@ -78,7 +78,7 @@ export class Player {
   get address(): Address {
     const { run, lesson, cursor, showsHeartbeats, picked } = this.#state;
     const source = lesson.moments
-      ? { lesson: lesson.number }
+      ? { lesson: lessons[lesson.number - 1]!.name }
       : { script: run.script, fingerprint: run.recording.fingerprint };
     return { source, cursor: cursor === startTime ? undefined : cursor, showsHeartbeats, message: picked };
   }
@@ -317,8 +317,7 @@ export class Player {
   }
 
   async #open({ source, cursor = startTime, showsHeartbeats, message }: Address): Promise<void> {
-    const opened =
-      'lesson' in source ? await recorded(source.lesson) : this.#outsideLessons(await Run.replay(source.script));
+    const opened = await this.#runOf(source, cursor);
     const { run } = opened;
     const differs = 'script' in source && run.recording.fingerprint !== source.fingerprint;
     await run.advance(cursor);
@@ -331,6 +330,18 @@ export class Player {
     if (!differs) return;
     const text = 'This run differs from the one that was shared. It was probably made with another version of Synod.';
     this.#set({ notice: { kind: 'error', text } });
+  }
+
+  async #runOf(source: Address['source'], cursor: Time): Promise<Opened> {
+    if ('script' in source) return this.#outsideLessons(await Run.replay(source.script));
+    const number = numberOf(source.lesson);
+    const lesson = lessons[number - 1]!;
+    // A link by number is older than the sequel. After the lesson's former end, it shows servers that are left alone.
+    if (typeof source.lesson === 'number' && lesson.sequel) {
+      const { run } = await recordLesson({ ...lesson, sequel: undefined });
+      if (cursor > run.now) return { run, lesson: { number, moments: undefined } };
+    }
+    return recorded(number);
   }
 
   /** Goes on to the start of the next lesson, or back to the end of the one before. */
@@ -408,9 +419,7 @@ export class Player {
 }
 
 async function recorded(number: number): Promise<Opened> {
-  const lesson = lessons[number - 1];
-  if (!lesson) throw refusal(`There is no lesson ${number}. The lessons are numbered from 1 to ${lessons.length}.`);
-  const { run, moments } = await recordLesson(lesson);
+  const { run, moments } = await recordLesson(lessons[number - 1]!);
   return { run, lesson: { number, moments } };
 }
 
