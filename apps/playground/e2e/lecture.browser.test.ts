@@ -29,10 +29,10 @@ const ownRun = async (system: string, servers = 3) =>
   beginRun(await open('', { viewport: projector }), system, servers);
 const shows = (page: Page, text: string) => page.getByText(text).first().waitFor();
 
-/** A page at a stop of the lesson with this number in addresses. */
+/** A page at a stop of the lesson with this number. */
 async function atStop(number: number, stop: number, options = {}) {
   const { moments } = await playLesson(number);
-  return open(`#lesson=${number}&at=${moments.at(stop < 0 ? stop : stop - 1)!.time}`, {
+  return open(`#lesson=${lessons[number - 1]!.name}&at=${moments.at(stop < 0 ? stop : stop - 1)!.time}`, {
     viewport: projector,
     ...options,
   });
@@ -218,6 +218,14 @@ describe('a rule', () => {
   });
 });
 
+browserTest('the table shows both servers that believe they lead', async () => {
+  const page = await atStop(11, 8);
+  expect(await page.locator('.disks thead span', { hasText: /^leader/ }).allInnerTexts()).toEqual([
+    'leader, paused',
+    'leader',
+  ]);
+});
+
 browserTest('the circles show the value and the tag of the token that was last asked for', async () => {
   const page = await atStop(10, -1);
   await page.getByRole('button', { name: 'S3 "blue" (2, S1)', exact: true }).waitFor();
@@ -384,6 +392,9 @@ describe('in a lecture hall', () => {
         await open('', { viewport: projector, colorScheme: colorScheme as 'light' }),
         'Bank',
         7,
+      );
+      expect(await axeFindings(await open('#exercise=keep-promise', { colorScheme: colorScheme as 'light' }))).toEqual(
+        [],
       );
       await pay(page, 'S1', 'S2', '150');
       await settled(page);

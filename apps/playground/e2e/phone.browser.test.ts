@@ -20,27 +20,29 @@ function hiddenTexts(page: Page): Promise<(string | null)[]> {
   });
 }
 
-/** The guide and the table, if they do not lie wholly on the first screen. */
-function belowTheFold(page: Page): Promise<string[]> {
-  return page.locator('.guide, .rule-warning, .disks').evaluateAll((panels: Element[]) => {
+/** These panels, if they do not lie wholly on the first screen. */
+function belowTheFold(page: Page, selector: string): Promise<string[]> {
+  return page.locator(selector).evaluateAll((panels: Element[]) => {
     const below = panels.filter((panel) => panel.getBoundingClientRect().bottom + scrollY > innerHeight);
     return below.map(({ className }) => className);
   });
 }
 
 browserTest.each(course)(
-  'a phone shows the text and the disks of all servers without scrolling at each stop of the lesson at #lesson=%i',
+  'a phone shows the text, the disks of all servers and any cut link without scrolling at each stop of the lesson at #lesson=%i',
   async (number) => {
     const lesson = lessons[number - 1]!;
-    const { moments } = await playLesson(number);
+    const { run, moments } = await playLesson(number);
     const page = await open(`#lesson=${number}`, { viewport: phone });
     await choose(page, 'Speed', '32×');
-    for (const [index, { title }] of moments.entries()) {
+    for (const [index, { title, time }] of moments.entries()) {
       if (index > 0) await page.keyboard.press('PageDown');
       await page.getByRole('heading', { name: title, exact: true }).waitFor();
       await settled(page);
       expect({ title, hidden: await hiddenTexts(page) }).toEqual({ title, hidden: [] });
-      expect({ title, below: await belowTheFold(page) }).toEqual({ title, below: [] });
+      const hasCuts = run.recording.frameAt(time).cuts.size > 0;
+      const needed = `.guide, .rule-warning, .disks${hasCuts ? ', .ring' : ''}`;
+      expect({ title, below: await belowTheFold(page, needed) }).toEqual({ title, below: [] });
     }
     expect(await page.locator('.disks thead button').count()).toBe(lesson.setup.servers);
   },

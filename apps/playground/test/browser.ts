@@ -9,7 +9,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 const { chromium } = createRequire(import.meta.url)('playwright-core') as typeof Playwright;
 
 /** `PLAYGROUND` names another copy of the page, such as that of an installed package. */
-const pageUrl = process.env.PLAYGROUND ?? new URL('../dist/playground.html', import.meta.url).href;
+export const pageUrl = process.env.PLAYGROUND ?? new URL('../dist/playground.html', import.meta.url).href;
 
 const executablePath = spawnSync(
   'sh',
@@ -83,8 +83,12 @@ export async function pay(page: Page, from: string, to: string, amount: string):
   await press(page, 'Transfer');
 }
 
-export async function breakServer(page: Page, server: string, fault: string): Promise<void> {
+export async function chooseServer(page: Page, server: string): Promise<void> {
   await page.getByRole('group', { name: 'Server', exact: true }).getByRole('button', { name: server }).click();
+}
+
+export async function breakServer(page: Page, server: string, fault: string): Promise<void> {
+  await chooseServer(page, server);
   await press(page, fault);
   await settled(page);
 }
@@ -95,7 +99,7 @@ export function clock(page: Page): Promise<string> {
 
 /** The parts of the page whose contents do not fit into them. */
 export function overflowing(page: Page): Promise<string[]> {
-  const parts = 'html, aside, .guide .moment, .form, .form .row, .transport, .legend, .inspector .story';
+  const parts = 'html, aside, .eyebrow span, .guide .moment, .form, .form .row, .transport, .legend, .inspector .story';
   const cells = '.timers td > div, .plain, .plain .chip, [data-cell$=Accepted] .chip';
   return page.locator(`${parts}, ${cells}`).evaluateAll((elements) => {
     const overflows = (element: Element): boolean =>

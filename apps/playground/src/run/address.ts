@@ -1,8 +1,8 @@
-// The part of the page's address after `#`, which holds a lesson's name or a whole run.
+// The part of the page's address after `#`, which names a lesson or an exercise, or holds a whole run.
 import { Buffer } from 'node:buffer';
 import type { Time } from '@synod/kernel';
 import * as z from 'zod/mini';
-import { limits, refusal, scriptSchema, showCount, type Script } from './script.js';
+import { limits, refusal, ruleNames, scriptSchema, showCount, type RuleName, type Script } from './script.js';
 
 /** A script within the other limits is shorter than this, even if JSON must escape every character of its file. */
 const mostScriptBytes = 4 * 2 ** 20;
@@ -13,9 +13,15 @@ const numberPattern = /^\d{1,15}(\.\d+)?$/;
 
 const sharedSchema = z.object({ format: z.number(), script: scriptSchema, fingerprint: z.number() });
 
+/** A lesson, the start of an exercise, or a run, which may be an attempt at an exercise. */
+type Source =
+  // Earlier releases named a lesson by a number.
+  | { readonly lesson: string | number }
+  | { readonly exercise: RuleName }
+  | { readonly script: Script; readonly fingerprint: number; readonly exercise?: RuleName | undefined };
+
 export interface Address {
-  /** Earlier releases named a lesson by a number. */
-  readonly source: { readonly lesson: string | number } | { readonly script: Script; readonly fingerprint: number };
+  readonly source: Source;
   /** The moment that is shown. */
   readonly cursor: Time | undefined;
   readonly showsHeartbeats: boolean;
@@ -26,13 +32,15 @@ export interface Address {
 export async function writeAddress({ source, cursor, showsHeartbeats, message }: Address): Promise<string> {
   const fields = new URLSearchParams();
   if ('lesson' in source) fields.set('lesson', String(source.lesson));
+  else if (source.exercise) fields.set('exercise', source.exercise);
   if (cursor !== undefined) fields.set('at', String(cursor));
   if (showsHeartbeats) fields.set('heartbeats', '1');
   if (message !== undefined) fields.set('message', String(message));
   // The run comes last, so that its checksum shows whether the end of an address was cut off.
   if ('script' in source) {
-    const format = source.script.setup.rulesOff ? formats.withRulesOff : formats.plain;
-    fields.set('run', await pack(JSON.stringify({ format, ...source })));
+    const { script, fingerprint } = source;
+    const format = script.setup.rulesOff ? formats.withRulesOff : formats.plain;
+    fields.set('run', await pack(JSON.stringify({ format, script, fingerprint })));
   }
   return `#${fields.toString()}`;
 }
@@ -47,10 +55,21 @@ export async function readAddress(address: string): Promise<Address> {
     message: numberIn(fields, 'message'),
   };
   const packed = fields.get('run');
-  if (packed !== null) return { ...view, source: readShared(await unpack(packed)) };
+  const exercise = exerciseIn(fields);
+  if (packed !== null) return { ...view, source: { ...readShared(await unpack(packed)), exercise } };
+  // An exercise with a moment but without a run is an attempt whose end was cut off.
+  if (exercise && view.cursor === undefined) return { ...view, source: { exercise } };
   const lesson = fields.get('lesson');
   if (!lesson) throw refusal('It names no lesson and holds no run. Its end may have been cut off.');
   return { ...view, source: { lesson: numberPattern.test(lesson) ? Number(lesson) : lesson } };
+}
+
+function exerciseIn(fields: URLSearchParams): RuleName | undefined {
+  const name = fields.get('exercise');
+  if (name === null) return undefined;
+  const rule = ruleNames.find((known) => known === name);
+  if (!rule) throw refusal(`There is no exercise ${name}. The exercises are ${ruleNames.join(', ')}.`);
+  return rule;
 }
 
 function numberIn(fields: URLSearchParams, name: string): number | undefined {

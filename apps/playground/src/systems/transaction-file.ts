@@ -9,13 +9,22 @@ type NamedText = NonNullable<Setup['file']>;
 /** The default of `synod run` comes first. A file that names S6 or S7 gets as many servers as it needs. */
 const serverCountsToTry = [5, 6, 7] as const;
 
+/** The first line of a trace that the page has saved. */
+const traceHeading = /^[a-z-]+, \d servers, seed -?\d+, \d+ events/;
+
 /** Reads a file that a person has chosen. Rejects with `SynodError` if it is no transaction file, or too long. */
 export async function setupFromFile(chosen: File, seed: number): Promise<Setup> {
   const { name, size } = chosen;
-  if (size > limits.fileKiB * 1024) throw tooLong(name, `is larger than the limit of ${limits.fileKiB} KiB`);
-  const bytes = await chosen.arrayBuffer().catch(() => {
+  const mostBytes = limits.fileKiB * 1024;
+  const beginning = size > mostBytes ? chosen.slice(0, mostBytes) : chosen;
+  const bytes = await beginning.arrayBuffer().catch(() => {
     throw refusal(`${name} cannot be read. It may be a folder.`);
   });
+  if (traceHeading.test(new TextDecoder().decode(bytes)))
+    throw refusal(
+      `${name} is a saved trace, which is only for reading. Only links replay a run: paste one into Share.`,
+    );
+  if (size > mostBytes) throw tooLong(name, `is larger than the limit of ${limits.fileKiB} KiB`);
   const text = inFile(name, () => textOf(new Uint8Array(bytes), { format: 'CSV', lenient: true }));
   const file = { name, text };
   const fitting = serverCountsToTry.find((count) => problemsIn(file, count) === 0);

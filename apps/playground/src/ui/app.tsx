@@ -4,6 +4,7 @@ import { Break } from './break.js';
 import { Button, classes, Icon } from './controls.js';
 import { Diagram } from './diagram.js';
 import { Disks } from './disks.js';
+import { Goal } from './exercise.js';
 import { Guide } from './guide.js';
 import { Header } from './header.js';
 import { useAddress, useDroppedFiles, usePlayback } from './hooks.js';
@@ -59,9 +60,14 @@ export function App({ player }: { readonly player: Player }): ReactNode {
 }
 
 function Page({ view, isDragging }: ViewProps & { readonly isDragging: boolean }): ReactNode {
-  const { player, stage, notice, motion, isBusy } = view;
+  const { player, stage, lesson, exercise, frame, notice, motion, isBusy } = view;
+  const discussesCuts = lesson.moments !== undefined && frame.cuts.size > 0;
   return (
-    <div className={classes('page', stage && 'staged')} data-motion={motion} aria-busy={isBusy}>
+    <div
+      className={classes('page', stage && 'staged', discussesCuts && 'has-cuts')}
+      data-motion={motion}
+      aria-busy={isBusy}
+    >
       <Header view={view} />
       <aside>
         <Guide view={view} />
@@ -70,6 +76,7 @@ function Page({ view, isDragging }: ViewProps & { readonly isDragging: boolean }
         {!stage && <Invariants view={view} />}
       </aside>
       <main>
+        {exercise && <Goal view={view} rule={exercise} />}
         <RuleWarning view={view} />
         <div className="drawings">
           <Ring view={view} />

@@ -129,7 +129,9 @@ function RowName({ row }: { readonly row: string }): ReactNode {
 
 function statusOf(server: ServerView): { readonly kind: 'trouble' | 'writing' | 'role'; readonly text: string } {
   const troubles = troublesOf(server);
-  if (troubles.length > 0) return { kind: 'trouble', text: troubles.join(', ') };
+  // A paused leader still believes that it leads.
+  const belief = server.role === 'leader' ? [server.role] : [];
+  if (troubles.length > 0) return { kind: 'trouble', text: [...belief, ...troubles].join(', ') };
   return server.isWriting ? { kind: 'writing', text: 'writing …' } : { kind: 'role', text: server.role };
 }
 

@@ -6,6 +6,7 @@ import type { SetView } from '../run/records.js';
 import type { SystemName } from '../run/script.js';
 import { adviceFor } from './advice.js';
 import { Button, classes, Eyebrow } from './controls.js';
+import { ExerciseGuide } from './exercise.js';
 import { RuleGuide } from './rules.js';
 import { Explained } from './term.js';
 import { Retries, serversThatRetry } from './timers.js';
@@ -26,9 +27,10 @@ const introductions: Readonly<Record<SystemName, { readonly title: string; reado
   },
 };
 
-/** Says what is going on: the lesson, the transaction file, or the system. */
+/** Says what is going on: the exercise, the lesson, the transaction file, or the system. */
 export function Guide({ view }: ViewProps): ReactNode {
-  const { lesson, run } = view;
+  const { lesson, exercise, run } = view;
+  if (exercise) return <ExerciseGuide key={exercise} view={view} rule={exercise} />;
   if (lesson.moments) return <LessonGuide view={view} number={lesson.number} moments={lesson.moments} />;
   if (run.setup.file) return <FileGuide view={view} name={run.setup.file.name} />;
   return (

@@ -1,6 +1,7 @@
 import { useState, type ReactNode } from 'react';
+import { exercises } from '../exercises/exercises.js';
 import { course, lessons, placeOf } from '../lessons/lessons.js';
-import { serverCounts, systemNames, type Setup, type SystemName } from '../run/script.js';
+import { ruleNames, serverCounts, systemNames, type RuleName, type Setup, type SystemName } from '../run/script.js';
 import { Button, Icon, Segments, Select } from './controls.js';
 import { HelpDialog, ShareDialog } from './dialogs.js';
 import { RulesDialog } from './rules.js';
@@ -14,11 +15,17 @@ const systemTitles: Readonly<Record<SystemName, string>> = {
 
 /** The choice that stands for a run outside the lessons. */
 const noLesson = 0;
-const lessonChoices = [...course, noLesson];
+/** A lesson is chosen by its number, and an exercise by its rule. */
+const lessonChoices = [...course, ...ruleNames, noLesson];
+
+function titleOf(choice: number | RuleName): string {
+  if (typeof choice === 'string') return `Exercise: ${exercises[choice].title}`;
+  return choice === noLesson ? 'Your own run' : `${placeOf(choice)}. ${lessons[choice - 1]!.title}`;
+}
 
 /** Chooses what runs. */
 export function Header({ view }: ViewProps): ReactNode {
-  const { player, run, lesson } = view;
+  const { player, run, lesson, exercise } = view;
   const { setup } = run;
   const [dialog, setDialog] = useState<'rules' | 'share' | 'help'>();
   const close = (): void => setDialog(undefined);
@@ -26,6 +33,10 @@ export function Header({ view }: ViewProps): ReactNode {
   const chooseSystem = (system: SystemName): void => {
     const isChosenAlready = system === setup.system && !lesson.moments;
     if (!isChosenAlready) void begin({ system, file: undefined, rulesOff: undefined });
+  };
+  const chooseLesson = (choice: number | RuleName): Promise<void> => {
+    if (typeof choice === 'string') return player.openExercise(choice);
+    return choice === noLesson ? begin({}) : player.openLesson(choice);
   };
   return (
     <header className="top">
@@ -35,9 +46,9 @@ export function Header({ view }: ViewProps): ReactNode {
       <Select
         label="Lesson"
         options={lessonChoices}
-        value={lesson.moments ? lesson.number : noLesson}
-        show={(number) => (number === noLesson ? 'Your own run' : `${placeOf(number)}. ${lessons[number - 1]!.title}`)}
-        onChange={(number) => (number === noLesson ? begin({}) : player.openLesson(number))}
+        value={lesson.moments ? lesson.number : (exercise ?? noLesson)}
+        show={titleOf}
+        onChange={chooseLesson}
       />
       <Segments
         label="System"

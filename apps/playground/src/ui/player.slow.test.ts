@@ -5,7 +5,7 @@ import { writeAddress } from '../run/address.js';
 import { serverCounts, startTime, type Action } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
 import { adviceFor } from './advice.js';
-import { Player, shownMessage } from './player.js';
+import { Player, shownMessage, type PlayerState } from './player.js';
 
 const setup = { system: 'bank', servers: 3, seed: 1 } as const;
 
@@ -236,6 +236,30 @@ describe('a lesson', () => {
   });
 });
 
+describe('a new run', () => {
+  const file = new File(['1,"(S1, S2, 1)","[S1]"'], 'a.csv');
+  const reset = 'The switch “an acceptor ignores its promise” is reset, so that rule is on again.';
+
+  test.each<[string, (player: Player) => Promise<void>, string | undefined]>([
+    ['of another system says that it resets', (player) => player.openSetup({ ...setup, system: 'tokens' }), reset],
+    ['of a file says that it resets', (player) => player.openFiles([file]), reset],
+    ['says nothing if it keeps', (player) => player.openSetup(player.getState().run.setup), undefined],
+  ])('%s a switch', async (_, begin, notice) => {
+    const player = await Player.create();
+    await player.openSetup({ ...setup, rulesOff: ['keep-promise'] });
+    await begin(player);
+    expect(player.getState().notice?.text).toBe(notice);
+  });
+
+  test.each([1, 1_000])('does not begin from a dropped trace of %i times the usual size', async (times) => {
+    const player = await afterRound();
+    const { run } = player.getState();
+    await player.openFiles([new File([traceOf(run).repeat(times)], 'trace.txt')]);
+    expect(player.getState().notice?.text).toMatch(/^trace.txt is a saved trace.* Only links replay a run/);
+    expect(player.getState().run).toBe(run);
+  });
+});
+
 describe('an action in the past', () => {
   test('begins another future', async () => {
     const player = await afterRound();
@@ -291,6 +315,19 @@ describe('an address', () => {
     expect(await writeAddress(player.address)).toBe('#lesson=dying-proposer&at=1600');
     for (const address of ['#lesson=dying-proposer&at=1600', '#lesson=3&at=1600'])
       expect(await opened(address)).toMatchObject({ lesson: { number: 3 }, cursor: 1_600 });
+  });
+
+  test('by the number of a lesson that has since got more stops shows what it showed before them', async () => {
+    const formerEnd = 1817.4847618302376;
+    const atFormerEnd = await opened(`#lesson=11&at=${formerEnd}`);
+    expect(atFormerEnd.lesson.moments![5]).toMatchObject({
+      time: formerEnd,
+      title: 'The old leader follows the new one',
+    });
+    const pausedIn = ({ run, cursor }: PlayerState) =>
+      run.recording.frameAt(cursor).servers.filter(({ state }) => state === 'paused').length;
+    expect(pausedIn(await opened('#lesson=11&at=2500'))).toBe(0);
+    expect(pausedIn(await opened('#lesson=isolated-leader&at=2500'))).toBe(1);
   });
 
   test('is refused wherever the run in it is cut off', async () => {

@@ -1,10 +1,13 @@
 import { SynodError, type Time } from '@synod/kernel';
+import { setupOfExercise } from '../exercises/exercises.js';
 import { recordLesson, type Moment, type Stage } from '../lessons/lesson.js';
 import { course, lessons, neighbourOf, numberOf } from '../lessons/lessons.js';
 import { readAddress, type Address } from '../run/address.js';
 import type { Message, SetView } from '../run/records.js';
+import { rules } from '../run/rules.js';
 import { Run, tooManyEvents } from '../run/run.js';
-import { isInterference, isRequest, refusal, startTime, type Action, type Setup } from '../run/script.js';
+import { isInterference, isRequest, refusal, startTime } from '../run/script.js';
+import type { Action, RuleName, Setup } from '../run/script.js';
 import type { Track } from '../run/track.js';
 import { setupFromFile } from '../systems/transaction-file.js';
 
@@ -39,12 +42,14 @@ export interface PlayerState {
   readonly picked: number | undefined;
   /** The lesson that was shown last, by its number. `moments` is undefined once a person has left it. */
   readonly lesson: { readonly number: number; readonly moments: readonly Moment[] | undefined };
+  /** The exercise at which the run is an attempt, by its rule. */
+  readonly exercise: RuleName | undefined;
   readonly notice: Notice | undefined;
   /** Whether something is being done that may take a while, such as a replay. */
   readonly isBusy: boolean;
 }
 
-type Opened = Pick<PlayerState, 'run' | 'lesson'>;
+type Opened = Pick<PlayerState, 'run' | 'lesson' | 'exercise'>;
 
 /** Holds the run and the moment that the page shows, and carries out what a person asks for, one thing at a time. */
 export class Player {
@@ -57,9 +62,9 @@ export class Player {
   /** When playing began. Quiet before that does not count, so that a person can always play on. */
   #playingSince: Time = startTime;
 
-  private constructor({ run, lesson }: Opened) {
+  private constructor(opened: Opened) {
     const view = { cursor: startTime, motion: 'resting', speed: 1, showsHeartbeats: false, picked: undefined } as const;
-    this.#state = { ...view, run, openings: 0, lesson, notice: undefined, isBusy: false };
+    this.#state = { ...view, ...opened, openings: 0, notice: undefined, isBusy: false };
   }
 
   /** A player at the start of the first lesson. */
@@ -76,10 +81,8 @@ export class Player {
 
   /** What another page needs to show the same. */
   get address(): Address {
-    const { run, lesson, cursor, showsHeartbeats, picked } = this.#state;
-    const source = lesson.moments
-      ? { lesson: lessons[lesson.number - 1]!.name }
-      : { script: run.script, fingerprint: run.recording.fingerprint };
+    const { cursor, showsHeartbeats, picked } = this.#state;
+    const source = sourceOf(this.#state);
     return { source, cursor: cursor === startTime ? undefined : cursor, showsHeartbeats, message: picked };
   }
 
@@ -92,9 +95,14 @@ export class Player {
     });
   }
 
+  /** Begins an attempt at the exercise on a rule. */
+  openExercise(rule: RuleName): Promise<void> {
+    return this.#enqueue(() => this.#show(this.#attemptAt(rule)));
+  }
+
   /** Begins a run without a lesson. */
   openSetup(setup: Setup): Promise<void> {
-    return this.#enqueue(() => this.#show(this.#outsideLessons(new Run(setup))));
+    return this.#enqueue(() => this.#beginOwnRun(setup));
   }
 
   /** Begins a run of the bank with a transaction file. If the file is refused, the present run stays. */
@@ -103,7 +111,7 @@ export class Player {
       const [file] = files;
       if (!file || files.length > 1) throw refusal('Drop one transaction file at a time.');
       const setup = await setupFromFile(file, this.#state.run.setup.seed);
-      this.#show(this.#outsideLessons(new Run(setup)));
+      this.#beginOwnRun(setup);
     });
   }
 
@@ -122,7 +130,9 @@ export class Player {
   /** Acts at the moment that is shown. In the past, that begins another future. A refusal leaves the recorded one. */
   act(action: Action): Promise<void> {
     return this.#busyWith(async () => {
-      const { run: former, motion } = this.#state;
+      const { run: former, exercise } = this.#state;
+      // An exercise needs several actions at one moment, so in it no action starts the time.
+      const motion = exercise && this.#state.motion === 'resting' ? 'paused' : this.#state.motion;
       const time = this.#timeFor(action);
       const run = time < former.now ? await former.branch(time) : former;
       await run.act(action);
@@ -131,7 +141,7 @@ export class Player {
       this.#playingSince = run.now;
       this.#setBookmark();
       this.#set({
-        ...this.#outsideLessons(run),
+        ...this.#outsideLessons(run, exercise),
         cursor: run.now,
         motion: resumes ? 'playing' : motion,
         picked: isInterference(action) ? action.message : undefined,
@@ -333,13 +343,14 @@ export class Player {
   }
 
   async #runOf(source: Address['source'], cursor: Time): Promise<Opened> {
-    if ('script' in source) return this.#outsideLessons(await Run.replay(source.script));
+    if ('script' in source) return this.#outsideLessons(await Run.replay(source.script), source.exercise);
+    if ('exercise' in source) return this.#attemptAt(source.exercise);
     const number = numberOf(source.lesson);
     const lesson = lessons[number - 1]!;
     // A link by number is older than the sequel. After the lesson's former end, it shows servers that are left alone.
     if (typeof source.lesson === 'number' && lesson.sequel) {
       const { run } = await recordLesson({ ...lesson, sequel: undefined });
-      if (cursor > run.now) return { run, lesson: { number, moments: undefined } };
+      if (cursor > run.now) return { run, lesson: { number, moments: undefined }, exercise: undefined };
     }
     return recorded(number);
   }
@@ -356,8 +367,18 @@ export class Player {
     if (step === -1) this.#moveTo(opened.lesson.moments!.at(-1)!.time, 'resting');
   }
 
-  #outsideLessons(run: Run): Opened {
-    return { run, lesson: { number: this.#state.lesson.number, moments: undefined } };
+  #outsideLessons(run: Run, exercise?: RuleName): Opened {
+    return { run, lesson: { number: this.#state.lesson.number, moments: undefined }, exercise };
+  }
+
+  #attemptAt(rule: RuleName): Opened {
+    return this.#outsideLessons(new Run(setupOfExercise(rule)), rule);
+  }
+
+  #beginOwnRun(setup: Setup): void {
+    const notice = noticeOnLeaving(this.#state, setup);
+    this.#show(this.#outsideLessons(new Run(setup)));
+    this.#set({ notice });
   }
 
   /** Call it before the page leaves what it shows. */
@@ -420,7 +441,21 @@ export class Player {
 
 async function recorded(number: number): Promise<Opened> {
   const { run, moments } = await recordLesson(lessons[number - 1]!);
-  return { run, lesson: { number, moments } };
+  return { run, lesson: { number, moments }, exercise: undefined };
+}
+
+function sourceOf({ run, lesson, exercise }: PlayerState): Address['source'] {
+  if (lesson.moments) return { lesson: lessons[lesson.number - 1]!.name };
+  if (exercise && run.now === startTime) return { exercise };
+  return { script: run.script, fingerprint: run.recording.fingerprint, exercise };
+}
+
+/** Says that a new run with this setup ends an exercise, or resets a switch. */
+function noticeOnLeaving({ run, exercise }: PlayerState, { rulesOff = [] }: Setup): Notice | undefined {
+  const reset = run.setup.rulesOff?.filter((rule) => !rulesOff.includes(rule)) ?? [];
+  const sentences = reset.map((rule) => `The switch “${rules[rule].breach}” is reset, so that rule is on again.`);
+  if (exercise) sentences.unshift('You have left the exercise. The browser’s Back button returns to it.');
+  return sentences.length > 0 ? { kind: 'info', text: sentences.join('\n') } : undefined;
 }
 
 /** Explains why an action seems to have no effect. */

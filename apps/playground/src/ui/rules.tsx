@@ -21,6 +21,10 @@ export function RuleWarning({ view }: ViewProps): ReactNode {
 
 export function RulesDialog({ view, onClose }: ViewProps & { readonly onClose: () => void }): ReactNode {
   const { player, run } = view;
+  const openExercise = (rule: RuleName): void => {
+    onClose();
+    void player.openExercise(rule);
+  };
   return (
     <Dialog title="Switch a rule off" onClose={onClose}>
       <p>Each switch breaks one rule of a protocol, and begins a new run of the bank or the tokens. {rarity}</p>
@@ -35,6 +39,9 @@ export function RulesDialog({ view, onClose }: ViewProps & { readonly onClose: (
             {capitalised(rules[rule].breach)}
           </label>
           <LessonLink view={view} rule={rule} onOpen={onClose} />
+          <Button hint="Cause the harm yourself." onPress={() => openExercise(rule)}>
+            Exercise
+          </Button>
         </div>
       ))}
     </Dialog>
@@ -61,7 +68,7 @@ interface LessonLinkProps {
   readonly onOpen?: () => void;
 }
 
-function LessonLink({ view, rule, onOpen }: LessonLinkProps): ReactNode {
+export function LessonLink({ view, rule, onOpen }: LessonLinkProps): ReactNode {
   const number = lessonOn(rule);
   const open = (): void => {
     onOpen?.();
