@@ -91,6 +91,9 @@ jobs:
           sudo apt-get install --yes iproute2 nftables dnsmasq-base nghttp2-client etcd-server etcd-client redis-server
           sudo apt-get install --yes golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Install WebKit, beside the runner's Chrome and Firefox
+        if: matrix.suite == 'browser'
+        run: sudo apt-get install --yes webkit2gtk-driver xvfb
       - run: npm run test:long -- ${{ matrix.suite }} ${{ inputs.before-release && '--before-release' || '' }}
 
   search:
