@@ -15,7 +15,7 @@ const exerciseSeed = 2;
 const fork = 'Make two servers commit different blocks at the same height.';
 
 const payments =
-  'The two blocks must differ. Transfer 10 from S1 to S2, and 20 from S3 to S2. A later transfer of 150 makes its sender short, so that it starts a round for its earlier payment.';
+  'The two blocks must differ. Transfer 10 from S1 to S2, and 20 from S3 to S2. A later transfer of 150 is more than its sender has, so the sender starts a round for its earlier payment.';
 
 export const exercises: Readonly<Record<RuleName, Exercise>> = {
   'adopt-block': {

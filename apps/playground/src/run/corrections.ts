@@ -21,7 +21,7 @@ export const corrections: readonly Correction[] = [
   {
     rules: ['adopt-block'],
     wrong: 'the promises held nothing to propose',
-    right: 'the logs held nothing new, and it ignores any accepted block',
+    right: 'it ignores any accepted block, and a promise with such a block carries no log',
   },
   {
     rules: ['keep-promise'],

@@ -10,8 +10,10 @@ import type { ViewProps } from './view.js';
 
 type ExerciseProps = ViewProps & { readonly rule: RuleName };
 
-const introduction =
-  'Reach the goal with requests and faults of your own, but without a lying disk. Time waits until you play, or step forwards with the button right of Play. To undo an action, step back to before it and act again.';
+const bankPrimer = 'Only a transfer that its sender cannot afford starts a round.';
+const tokenPrimer = 'The value of the token is its name.';
+const instructions =
+  'Use requests and faults, but not “Lying disk”. Time waits until you play, or step forwards with the button right of Play. To undo an action, step back to before it and act again.';
 
 export function Goal({ view, rule }: ExerciseProps): ReactNode {
   const { kind, text } = judge(rule, view.run);
@@ -26,7 +28,7 @@ export function Goal({ view, rule }: ExerciseProps): ReactNode {
 export function ExerciseGuide({ view, rule }: ExerciseProps): ReactNode {
   const { title, hints } = exercises[rule];
   const texts = [
-    introduction,
+    `${rule === 'write-back' ? tokenPrimer : bankPrimer} ${instructions}`,
     ...hints,
     'The lesson on this rule plays a solution, first with the rule and then without it.',
   ];

@@ -231,7 +231,8 @@ export class Player {
       if (stop !== undefined) return this.#moveTo(stop, 'paused');
       const lastWriteEnd = this.#track.marks.at(-1)!.time + writeMs;
       this.#moveTo(Math.min(Math.max(cursor, lastWriteEnd), this.#state.run.now), 'paused');
-      this.#set({ notice: this.#whyItEnds() ?? { kind: 'info', text: 'No further message was sent within 2.5 s.' } });
+      const text = 'No further message was sent within 2.5 s. Click a timer in the table to jump to it.';
+      this.#set({ notice: this.#whyItEnds() ?? { kind: 'info', text } });
     });
   }
 
