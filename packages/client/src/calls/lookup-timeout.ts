@@ -1,9 +1,14 @@
+import type { EventLoopUtilization } from 'node:perf_hooks';
 import type { CallOptions } from '@synod/transport/client';
 
 const usualMs = 2_000;
 const mostMs = 32_000;
-/** Above this event loop utilization, a lookup may have timed out only because this process was too busy. */
+/** Above this event loop utilization, a call may have timed out only because this process was too busy. */
 const busy = 0.5;
+
+export function wasBusySince(before: EventLoopUtilization): boolean {
+  return performance.eventLoopUtilization(before).utilization > busy;
+}
 
 /**
  * The timeout for a lookup that many calls wait for. A hundred thousand calls that start, fail and retry can keep this
@@ -20,8 +25,7 @@ export class LookupTimeout {
       this.#ms = usualMs;
       return answer;
     } catch (error) {
-      const { utilization } = performance.eventLoopUtilization(before);
-      this.#ms = utilization > busy ? Math.min(2 * this.#ms, mostMs) : usualMs;
+      this.#ms = wasBusySince(before) ? Math.min(2 * this.#ms, mostMs) : usualMs;
       throw error;
     }
   }

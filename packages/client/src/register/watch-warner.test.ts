@@ -4,6 +4,7 @@ import { until } from '@synod/kernel/testing';
 import { ClientCore } from '../client-core.js';
 import { watchRegister } from './register-watch.js';
 import { WatchWarner, type WatchObserver } from './watch-warner.js';
+import { WatchWatchdog } from './watch-watchdog.js';
 import { testClusters, three } from '../../test/test-cluster.js';
 
 const testCluster = testClusters(afterEach);
@@ -67,6 +68,27 @@ test('a watch whose replicas are all gone warns', async () => {
     await until(() => warnings.length > 0, 'the watch has warned');
     expect(warnings[0]).toMatch(/^the watch of "one\/a" cannot reach its register/);
   } finally {
+    core.close();
+  }
+});
+
+test.each([
+  ['count as an outage in an idle program', 0.1, true],
+  ['do not count as an outage in a busy program', 1, false],
+])("the watchdog's unanswered reads %s", async (_, utilization, counts) => {
+  const { testCluster: cluster, node } = await testCluster();
+  const core = new ClientCore({ servers: cluster.addresses, timeoutMs: 20 });
+  const measure = jest.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ idle: 0, active: 0, utilization });
+  const observer = { reached() {}, failed: jest.fn() };
+  const watchdog = new WatchWatchdog(core, 'one/a', 50, undefined, observer);
+  try {
+    for (const id of three) node(id).hold();
+    watchdog.received({ tag: undefined });
+    const endedMeasurements = () => measure.mock.calls.filter(([before]) => before !== undefined);
+    await until(() => endedMeasurements().length >= 3, 'three reads have failed');
+    expect(observer.failed.mock.calls.length > 0).toBe(counts);
+  } finally {
+    watchdog.giveUp();
     core.close();
   }
 });

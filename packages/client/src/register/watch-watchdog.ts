@@ -3,6 +3,7 @@ import { isLaterTag } from '@synod/register/vocabulary';
 import type { Tag } from '@synod/register';
 import type { OperationOutcome } from '@synod/transport/client';
 import { ask, strange } from '../calls/ask.js';
+import { wasBusySince } from '../calls/lookup-timeout.js';
 import type { ClientCore } from '../client-core.js';
 import { registerTraffic } from './register-traffic.js';
 import type { WatchObserver } from './watch-warner.js';
@@ -52,6 +53,7 @@ export class WatchWatchdog implements Timed {
   onDue(): void {
     if (!this.#received || isLaterTag(this.#found, this.#received.tag)) return this.giveUp();
     const command = { type: 'read', key: this.#key } as const;
+    const before = performance.eventLoopUtilization();
     ask(this.#core, registerTraffic, command, { signal: this.signal }, tagOf).then(
       (tag) => {
         this.#found = tag;
@@ -59,7 +61,9 @@ export class WatchWatchdog implements Timed {
       },
       (error: unknown) => {
         // A failed read is no evidence that the replica withholds anything, so the watch stays there.
-        if (error instanceof SynodError && error.code !== 'cancelled') this.#observer.failed(error);
+        if (!(error instanceof SynodError) || error.code === 'cancelled') return;
+        // A busy program's reads time out although its cluster is healthy, which must give no warning.
+        if (!wasBusySince(before)) this.#observer.failed(error);
       },
     );
     this.#core.wheel.set(this, performance.now() + this.#everyMs);
