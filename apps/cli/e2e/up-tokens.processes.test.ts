@@ -45,7 +45,7 @@ test('the Next line leads from a round of Paxos through the repair of a copy to 
     await person.sees(seen, `type ${command}`, '✓ done');
     person.press(`${command}\r`, command);
   }
-  await person.sees('Next  5 Enter plays set 2');
+  await person.sees('What does a write do without a majority?', 'type CrashServer T3');
 });
 
 test('tokens join a directory that has only a bank, and keep their values when their ports are taken', async () => {
