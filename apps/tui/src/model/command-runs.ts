@@ -29,7 +29,7 @@ export function beginRun(runs: readonly CommandRun[], number: number, line: stri
 export function endRun(
   runs: readonly CommandRun[],
   number: number,
-  end: Pick<CommandRun, 'state' | 'lines' | 'request'>,
+  end: Omit<CommandRun, 'number' | 'line'>,
 ): readonly CommandRun[] {
   return runs.map((run) => (run.number === number ? { ...run, ...end } : run));
 }
