@@ -61,11 +61,18 @@ test("no document, example or sample has a command that could download a strange
 
 test('only the pages on upgrades name releases, except in commands and sample output', () => {
   const onUpgrades = /(CHANGELOG|upgrading|stored-formats)\.md$/;
+  const released = [...read('CHANGELOG.md').matchAll(/^## (\d\S+)$/gm)].map(([, version]) => version);
+  // Other programs have version numbers of the same form, so only Synod's own count.
+  const releases = [...released, JSON.parse(read('package.json')).version];
+  expect(releases).toContain('0.1.0');
   // The guards on both sides keep addresses such as 10.0.1.0 from matching.
-  const release = /(?<![\d.])0\.[1-9]\d*\.\d+(?!\.?\d)/g;
+  const anyVersion = /(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)/g;
   const naming = documents
     .filter((path) => !onUpgrades.test(path))
-    .flatMap((path) => (proseIn(read(path)).match(release) ?? []).map((version) => `${path}: ${version}`));
+    .flatMap((path) => {
+      const versions = proseIn(read(path)).match(anyVersion) ?? [];
+      return versions.filter((version) => releases.includes(version)).map((version) => `${path}: ${version}`);
+    });
   expect(naming).toEqual([]);
 });
 
