@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
+import { SynodError } from '@synod/kernel';
 
 /** @typedef {{ write(id: string): Promise<unknown>, isIntact(id: string): Promise<boolean> }} Workload */
 
@@ -98,7 +99,13 @@ const workloads = {
 async function writeUntilCut(workload, prefix) {
   for (let count = 1; ; count++) {
     const id = `${prefix}-${count}`;
-    await workload.write(id);
+    try {
+      await workload.write(id);
+    } catch (error) {
+      // A register server waits 2 seconds for a majority, which a slow guest can exceed. That write promises nothing.
+      if (error instanceof SynodError && error.code === 'no_quorum' && !error.definite) continue;
+      throw error;
+    }
     appendFileSync('/media/acknowledged', `${id}\n`);
   }
 }
