@@ -89,6 +89,14 @@ export const mutants = [
     killedBy: { file: multiOrders, test: 'reads through a relay' },
   },
   {
+    name: "a new disk that takes its predecessor's watermark for its own",
+    rule: 'an answered append is in the log',
+    file: 'src/multi/requests.ts',
+    find: '    if (!identity.isAdmitted) return;\n',
+    replace: '',
+    killedBy: { file: multiOrders, test: "predecessor's appends, in a few seeds" },
+  },
+  {
     name: 'an installed snapshot that keeps the old watermarks',
     rule: 'heads at one height agree',
     file: 'src/multi/log.ts',

@@ -134,6 +134,8 @@ export class Requests {
     const { self, log, identity, now } = this.#context;
     const { head } = log;
     if (this.#changes.length > 0) this.settleChanges(head.config, isSettled(head));
+    // A disk that waits to replace another has sent no batch. The watermark under its id is its predecessor's.
+    if (!identity.isAdmitted) return;
     const mark = head.watermarks.find(({ origin }) => origin === self);
     if (mark?.session !== identity.session || identity.selfIn(head.config)?.since !== identity.since) return;
     while (this.#appends.length > 0 && this.#appends[0]!.batch.sequence <= mark.sequence) {

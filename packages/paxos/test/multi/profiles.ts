@@ -53,6 +53,8 @@ const relayedRead: Situation = (fact, { calls }) => {
   return confirmations.every(([key, { server }]) => server !== fact.server && !key.startsWith(fact.disk));
 };
 const emptyDisk: Situation = ({ server, disk }, { founders }) => (founders[server] ?? disk) !== disk;
+const fetchesBesideAppend: Situation = ({ kind, server, disk }, { founders, calls }) =>
+  kind === 'commit' && founders[server] !== disk && Object.values(calls).some((call) => call.disk === disk);
 const commitsMember = (isWanted: (members: { role: string; replaces: boolean }[]) => boolean): Situation => {
   return (fact) => fact.kind === 'commit' && fact.block.members !== undefined && isWanted([...fact.block.members]);
 };
@@ -141,6 +143,29 @@ export const profiles: Readonly<Record<string, Profile>> = {
     steps: 400,
     seeds: 60,
     situations: { 'a replacement': commitsMember((members) => members.some(({ replaces }) => replaces)) },
+  },
+  "a new disk that reads its predecessor's appends": {
+    setting: {
+      workload: { S1: { campaign: 1, append: 1 }, S2: {}, S3: { append: 8 } },
+      losingDisks: ['S3'],
+      replacesDisks: true,
+      // A page with the lost disk's first batch is on its way. After a restart, the new disk gives its own the same number.
+      opening(script) {
+        electS1(script);
+        script.call('S3', 'append');
+        script.deliver('forward', 'S3', 'S1');
+        script.settle('S1', 'S2');
+        script.loseAll();
+        script.call('S1', 'append');
+        script.deliver('accept', 'S1', 'S3');
+        script.deliver('fetch', 'S3', 'S1');
+        script.loseDisk('S3');
+      },
+    },
+    weights: { ...steadyLinks, call: 60, crash: 60 },
+    steps: 20,
+    seeds: 200,
+    situations: { 'a fetched block while an append waits': fetchesBesideAppend },
   },
   'lost disks': {
     setting: { workload: onEach(three, { append: 4, campaign: 2 }), losingDisks: ['S2', 'S3'], opening: electS1 },
