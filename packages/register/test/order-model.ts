@@ -38,7 +38,7 @@ interface Calls {
 
 type CallEvent =
   | { readonly kind: 'call'; readonly id: number; readonly command: RegisterCommand }
-  | { readonly kind: 'answer'; readonly id: number; readonly result: RegisterResult };
+  | { readonly kind: 'answer'; readonly id: number; readonly result: RegisterResult; readonly isOnNewDisk: boolean };
 
 export type RegisterModel = Model<RegisterProtocol, RegisterHistory, CallEvent | Fact>;
 
@@ -90,7 +90,7 @@ function observer(server: NodeId, disk: DiskAge): Observe<RegisterProtocol, Call
       if (value?.kind === 'node') events.push({ kind: 'standing', server, standing: value.standing });
     }
     for (const { id, result } of complete) {
-      events.push({ kind: 'answer', id, result });
+      events.push({ kind: 'answer', id, result, isOnNewDisk: disk !== 'first' });
       if ('tag' in result) events.push({ kind: 'answered', tag: result.tag });
     }
     return events;
@@ -123,7 +123,10 @@ function callsAfter(history: Calls, event: CallEvent): Calls {
     if (isLaterTag(call.floor.tag, result.tag)) throw new Error(`a read returns ${value} after ${call.floor.value}`);
     return { versions: versionsWith(history, { value, tag: result.tag }), open: stillOpen };
   }
-  assert.ok(result.type === 'error' && result.error.code === 'no_quorum', 'a call fails only for lack of a quorum');
+  assert.ok(result.type === 'error', 'a call is answered with a value, a tag or an error');
+  // A new disk refuses a call that has waited too long for its refill.
+  const isRefusedByNewDisk = event.isOnNewDisk && result.error.code === 'not_ready' && result.error.definite;
+  assert.ok(result.error.code === 'no_quorum' || isRefusedByNewDisk, 'a call fails only for lack of a quorum');
   if (!result.error.definite) return history;
   const wasRead = call.written !== deleted && versions.some(({ value }) => value === call.written);
   if (wasRead) throw new Error('a write that was read has failed');
