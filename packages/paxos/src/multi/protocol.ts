@@ -147,6 +147,10 @@ export interface MultiProtocol {
      * ticket becomes the batch's sequence number.
      */
     | ({ readonly type: 'append'; readonly ticket: number } & Pick<Batch, 'count' | 'hasIds' | 'data'>)
+    /**
+     * Changes the members. A change that this server's own log fulfils or rules out is answered from that log, which may
+     * be behind. So `sync` first, and wait until the log has reached that height.
+     */
     | { readonly type: 'change'; readonly ticket: number; readonly change: Change }
     /** Stops retrying the append or change with this ticket. If it was already sent, it may still be committed. */
     | { readonly type: 'abandon'; readonly ticket: number }
