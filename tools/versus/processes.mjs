@@ -23,9 +23,10 @@ export async function keepToCores(processes) {
  *
  * @param {string} command
  * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} [env]
  */
-export async function run(command, args) {
-  const { stdout } = await promisify(execFile)(command, args).catch((error) => {
+export async function run(command, args, env) {
+  const { stdout } = await promisify(execFile)(command, args, { env }).catch((error) => {
     throw new Error(`exit code ${error.code}: ${error.message}${error.stdout.slice(-2000)}`);
   });
   return stdout;
