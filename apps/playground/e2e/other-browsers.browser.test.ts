@@ -20,6 +20,7 @@ const timeoutMs = 180_000;
 const afterTwoFrames = 'return new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));';
 
 for (const browser of [firefox, webkit]) {
+  // A browser that is not installed is skipped. apps/playground/README.md names its packages.
   (browser.isInstalled ? describe : describe.skip)(`in ${browser.name}`, () => {
     let programs: Programs;
     let driver: Driver;

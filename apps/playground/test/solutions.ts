@@ -1,5 +1,6 @@
 // The steps that the hints of each exercise describe. They wait for messages and never for times, so they can also be
 // carried out with the rule on.
+import { read } from '../src/lessons/token-lessons.js';
 import type { Action, RuleName } from '../src/run/script.js';
 import { transfer, write } from './reading.js';
 
@@ -10,7 +11,6 @@ export type Step = Action | 'play' | RegExp;
 export const mostStepsForwards = 20;
 
 const isolate = (server: string): Action => ({ type: 'split', group: [server] });
-const read = (server: string): Action => ({ type: 'read', server, token: '101' });
 const payments = [transfer('S1', 'S2', 10), transfer('S3', 'S2', 20)];
 /** With the rule on, S2 may refuse the block. */
 const answerToAccept = /^(accepted|nack) from S2 to S1/;

@@ -3,12 +3,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { until } from '@synod/kernel/testing';
+import { findProgram } from '@synod/server/internal/subprocess';
 import type { Driver, ElementReference, OtherBrowser } from './driver.js';
-import { findProgram, type Programs } from './programs.js';
+import type { Programs } from './programs.js';
 
 type Reply = [kind: 1, id: number, error: { message: string } | null, result: { value: unknown } | null];
 
-const executable = findProgram('firefox-esr', 'firefox');
+const executable = findProgram('firefox-esr') ?? findProgram('firefox');
 
 /** Each packet is its length in bytes, a colon, and JSON. */
 async function* packetsOf(socket: Socket): AsyncGenerator<unknown> {

@@ -1,17 +1,9 @@
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-
-/** The path of the first of these programs that is installed. */
-export function findProgram(...names: readonly string[]): string | undefined {
-  const paths = names.map((name) =>
-    spawnSync('sh', ['-c', 'command -v "$0"', name], { encoding: 'utf8' }).stdout.trim(),
-  );
-  return paths.find((path) => path !== '');
-}
 
 /** The processes of one browser, which have a temporary home. */
 export class Programs {

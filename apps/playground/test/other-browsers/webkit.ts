@@ -1,22 +1,15 @@
 // WebKitGTK on a virtual display, driven by WebDriver over HTTP.
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { findProgram } from '@synod/server/internal/subprocess';
 import type { Driver, ElementReference, OtherBrowser } from './driver.js';
-import { findProgram, type Programs } from './programs.js';
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
+import type { Programs } from './programs.js';
 
 async function start(programs: Programs): Promise<Driver> {
   const screen = programs.start('Xvfb', ['-displayfd', '1', '-nolisten', 'tcp', '-screen', '0', '1600x1000x24']);
   const [display] = (await once(screen.stdout!, 'data')) as [Buffer];
-  const port = await freePort();
+  const [port] = await freePorts(1);
   const env = { DISPLAY: `:${String(display).trim()}`, NO_AT_BRIDGE: '1' };
   programs.start('WebKitWebDriver', [`--port=${port}`, '--host=127.0.0.1'], env);
 
