@@ -1,8 +1,8 @@
 // A write that has failed may have reached a minority of the copies. A read then returns its value or the one before,
 // depending on which servers it asks. Once a read has met the newer value, it writes that to a majority.
 //
-// What a majority has held can never be taken back. The model remembers it, because the copies may go out of sight:
-// after T1, T2 and T3 have confirmed a write, a silence of T2 and T3 hides their copies, but they still hold them.
+// A value stays certain once a majority has held it. The model remembers its tag, because the copies may go out of
+// sight: after T1, T2 and T3 have confirmed a write, a silence of T2 and T3 hides their copies, but they still hold them.
 import type { Tag } from '@synod/client';
 import { quorumSize } from '@synod/kernel';
 import type { TokenRequest } from '../commands.js';
@@ -22,15 +22,17 @@ export function isUncertain(row: RegisterRow, { confirmed }: Model): boolean {
 /** The confirmed tags after a server has reported these cells. */
 export function confirmedByCopies(model: Model, cells: readonly NodeCell[]): Model['confirmed'] {
   const { servers, layout } = model;
-  const confirmed = new Map(model.confirmed);
+  const raised = new Map<string, Tag>();
   for (const cell of cells) {
+    const known = raised.get(cell.key) ?? model.confirmed?.get(cell.key);
     // Without its place in the layout, the size of a register's majority is unknown.
-    if (!isNewer(cell.tag, confirmed.get(cell.key)) || !placeOf(cell.key, layout)) continue;
+    if (!isNewer(cell.tag, known) || !placeOf(cell.key, layout)) continue;
     const { replicas } = registerRow(cell, servers, layout);
     const holders = replicas.filter((replica) => replica.cell && compareTags(replica.cell.tag, cell.tag) === 0);
-    if (holders.length >= quorumSize(replicas.length)) confirmed.set(cell.key, cell.tag);
+    if (holders.length >= quorumSize(replicas.length)) raised.set(cell.key, cell.tag);
   }
-  return confirmed;
+  // Most reports confirm nothing new, and then need no copy of all tags.
+  return raised.size === 0 ? model.confirmed : new Map([...(model.confirmed ?? []), ...raised]);
 }
 
 /** Copies are fetched one by one, so a command can report a tag before a majority is seen to hold it. */
