@@ -1,4 +1,4 @@
-// What the page shows during an exercise: its goal with the verdict, and its hints.
+// These components show an exercise: its goal with the verdict, and its hints.
 import { useState, type ReactNode } from 'react';
 import { exercises } from '../exercises/exercises.js';
 import { judge } from '../exercises/judge.js';

@@ -63,7 +63,10 @@ function middle(model: Model, ui: Ui, commands: Commands): BelowView & { readonl
   return { view: rowsOf([notice], size.columns, size.rows), ...below };
 }
 
-/** What stands below the view: the completions or a result, and the Next line. `size` is what the view keeps. */
+/**
+ * Divides the middle rows between the view and the parts below it: the completions or a result, and the Next line.
+ * The returned `size` is the room that is left for the view.
+ */
 function divide(model: Model, ui: Ui, commands: Commands): { scene: Scene; size: Size; below: BelowView } {
   const { columns } = ui.size;
   const isTyping = ui.mode === 'command line' && longError(ui, commands).length === 0;

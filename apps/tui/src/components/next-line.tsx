@@ -3,7 +3,7 @@ import { Box } from 'ink';
 import { nextLabel, type NextLineLayout } from '../layout/screen-layout.js';
 import { Row, Rows } from './row.js';
 
-/** What to do next, below the reason for it. */
+/** The Next line suggests a step to the user. The reason for that step stands above it. */
 export function NextLine({ advice }: { readonly advice: NextLineLayout }): ReactElement {
   const { rows, why, action } = advice;
   return (

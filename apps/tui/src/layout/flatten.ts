@@ -1,7 +1,7 @@
 // Turns a layout into lines for `screen()`, which is synchronous and so cannot use Ink. A test checks that the components
 // draw the same lines.
-import { blank, line, type Line, type Size } from './line.js';
-import { edgeColumns, insideOf } from './pane.js';
+import { blank, type Line, type Size } from './line.js';
+import { edgeColumns, insideOf, quiet } from './pane.js';
 import { menuGap, type Outline, type Region } from './region.js';
 import { nextLabel, type NextLineLayout, type Bar, type ScreenLayout } from './screen-layout.js';
 import { beside } from './stack.js';
@@ -42,7 +42,6 @@ function inRow(parts: readonly Region[], gap: number): Line[] {
 
 function outlined(outline: Outline, body: readonly Line[]): Line[] {
   const { size, border, title, note, remark, inset } = outline;
-  const quiet = (text: string): Line => (text === '' ? blank : line(text, 'quiet'));
   const edge = (left: Line, right: Line): Line => {
     const start = [...quiet('─'.repeat(inset)), ...left];
     const end = right.length > 0 ? [...right, ...quiet('─'.repeat(inset))] : blank;

@@ -2,7 +2,7 @@ import { blank, join, line, span, type Line, type Size } from './line.js';
 import { rowsOf, stacked, type Border, type Outline, type PaneRegion } from './region.js';
 import { cut, fit, lineWidth, widthOf } from './width.js';
 
-/** What a pane says, before it has a border and a place. */
+/** The texts of a pane. `paneOf` and `viewPane` give them a border and a size. */
 export interface PaneContent {
   readonly title: string;
   /** The idea of the pane in a few words. It follows the title. */
@@ -76,7 +76,8 @@ export function titleOf(title: string, about?: string | Line): Line {
   return join(quiet(' '), span(title, 'strong'), about ? join(': ', about) : blank);
 }
 
-function quiet(text: string): Line {
+/** Text in the style of a border. An empty text gives no span. */
+export function quiet(text: string): Line {
   return text === '' ? blank : line(text, 'quiet');
 }
 

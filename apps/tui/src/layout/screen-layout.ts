@@ -25,7 +25,7 @@ export interface Bar {
 export interface NextLineLayout {
   readonly rows: number;
   readonly why: RowsRegion;
-  /** It stands beside `nextLabel`. */
+  /** The suggested step, which is drawn to the right of `nextLabel`. */
   readonly action: RowsRegion;
 }
 

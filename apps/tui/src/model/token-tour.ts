@@ -36,7 +36,7 @@ export function tourStage(model: Model, wasRead = false): TourStage {
   const behind = row.replicas.filter(({ standing }) => standing === 'behind');
   if (stage === 'begun' && behind.some(({ state }) => state === 'down')) return 'missed a write';
   const isRepaired = row.agreeing === row.replicas.length;
-  // What has repaired the copy is known only once the command has ended.
+  // The stage waits for a running command, because only its end says whether a read or a write has repaired the copy.
   if (stage === 'missed a write' && isRepaired && last?.state !== 'running') {
     // A new write repairs the copy too, but then the user has yet to see a read do it.
     return last?.request?.kind === 'read' ? 'repaired by a read' : 'begun';

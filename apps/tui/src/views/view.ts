@@ -87,7 +87,7 @@ export interface View {
   readonly short: string;
   /** The system without which the view has nothing to show. */
   readonly needs?: System;
-  /** What the view shows, as a region of exactly this size. */
+  /** Returns the view's content as a region of exactly `size`. */
   draw(scene: Scene, state: ViewState, size: Size): Region;
   /** The state after a motion. */
   move(model: Model, state: ViewState, motion: Motion, size: Size): ViewState;
