@@ -154,10 +154,25 @@ async function afterTyping(...lines: readonly string[]): Promise<SimulatedTokens
   return cluster;
 }
 
+function valueIn(model: Model): string {
+  return textOf(showValue(registerRow(tokensOf(model.layout)[0]!, model.servers, model.layout), model));
+}
+
+test.each([
+  ['outdated: abc', ['WriteToken 101 abc']],
+  ['outdated: never written', []],
+])('a copy that has missed a write is "%s" only while the majority is down', async (mark, earlier) => {
+  const missed = ['CrashServer T3', 'WriteToken 101 xyz', 'RestartServer T3'];
+  const cluster = await afterTyping(...earlier, ...missed, 'CrashServer T1');
+  expect(valueIn(cluster.model)).toMatch(/^xyz/);
+  await cluster.type('CrashServer T2');
+  expect(valueIn(cluster.model)).toBe(mark);
+  await cluster.type('RestartServer T1');
+  expect(valueIn(cluster.model)).toMatch(/^xyz/);
+});
+
 test('a confirmed value stays certain during a silence, and a write that fails in it is marked', async () => {
   const cluster = await afterTyping('WriteToken 101 abc', 'Silence T2', 'Silence T3');
-  const valueIn = (model: Model) =>
-    textOf(showValue(registerRow(tokensOf(model.layout)[0]!, model.servers, model.layout), model));
   expect(valueIn(cluster.model)).toMatch(/^abc/);
   await cluster.type('WriteToken 101 lost');
   expect(valueIn(cluster.model)).toBe('uncertain: lost');
