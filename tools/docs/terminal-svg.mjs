@@ -12,9 +12,9 @@ const styles = `
 text { font: 14px ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', monospace; fill: #d6dbe3; white-space: pre; }
 .title, .quiet { fill: #8b95a5; }
 .strong { fill: #ffffff; font-weight: bold; }
-.good { fill: #7fd18b; }
-.accent { fill: #79b8ff; }
-.warn { fill: #e8c06a; }
+.good { fill: #008700; }
+.accent { fill: #008787; }
+.warn { fill: #d75f00; }
 .bad { fill: #f08a80; }
 rect.strong, rect.plain { fill: #d6dbe3; }
 text.inverse { fill: #171b22; }

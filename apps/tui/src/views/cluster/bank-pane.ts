@@ -1,4 +1,4 @@
-import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
+import { inverse, join, line, textOf, type Line, type Size } from '../../layout/line.js';
 import type { PaneContent } from '../../layout/pane.js';
 import { bar } from '../../layout/sparkline.js';
 import { flow } from '../../layout/stack.js';
@@ -14,6 +14,8 @@ import { lastRound } from './last-round.js';
 import { selectionRemark, type Selection } from './selection.js';
 
 const barWidth = 5;
+/** The index of the bar among the cells of a row. */
+const barColumn = 2;
 /** A table that could show fewer servers gives way to a plain list of the balances. */
 const leastTableRows = 5;
 
@@ -55,8 +57,23 @@ export function bankPane(model: Model, selection: Selection, size: Size): PaneCo
     ...figuresOf(server, model, most),
   ]);
   const rows = table(columnsFor(idWidth), cells, size.columns);
-  const lines = rows.map((row, i) => (i > 0 && shown[i - 1] === selection.server ? inverse(row) : row));
+  const lines = rows.map((row, i) =>
+    i > 0 && shown[i - 1] === selection.server ? highlighted(row, cells[i - 1]!) : row,
+  );
   return { ...pane, position: showWindow(window, servers.length), lines: withSum(lines) };
+}
+
+/**
+ * Highlights a row of the table, but not its bar of money and the space on both sides. An inverted bar would have the
+ * colour of the background, and so look like a gap.
+ */
+function highlighted(row: Line, cells: readonly Line[]): Line {
+  const barAt = row.findIndex((one) => one === cells[barColumn]?.[0]);
+  if (barAt < 0) return inverse(row);
+  const before = row.slice(0, barAt - 1);
+  const spacedBar = row.slice(barAt - 1, barAt + 2);
+  const after = row.slice(barAt + 2);
+  return join(inverse(before), textOf(spacedBar), inverse(after));
 }
 
 /** Leaves room for the sign of a state and for three digits, so that the next balance keeps its place. */
@@ -89,8 +106,9 @@ function spendableOf(server: ServerModel): Line {
 function figuresOf(server: ServerModel, model: Model, most: number): Line[] {
   if (!server.ledger || !isKnown(server)) return [];
   const { logLength, pending, height } = server.ledger.status;
+  const money = bar(Number(fundsOf(server).spendable), most, barWidth);
   return [
-    [span(bar(Number(fundsOf(server).spendable), most, barWidth), 'accent')],
+    line(padEnd(money, barWidth), 'accent'),
     line(String(logLength)),
     line(String(pending), pending > 0 ? 'warn' : undefined),
     line(String(height)),

@@ -5,7 +5,8 @@ import { small } from '../../../test/frame.js';
 import { rendered } from '../../../test/ink-screen.js';
 import { performanceOf } from '../../../test/performance.js';
 import { bothSystems, copies, nodeReport, tokenCluster } from '../../../test/tokens.js';
-import { screenLayout, wantOf } from '../../chrome/screen.js';
+import { screen, screenLayout, wantOf } from '../../chrome/screen.js';
+import { textOf } from '../../layout/line.js';
 import type { News } from '../../model/input.js';
 import { emptyModel, type Model } from '../../model/model.js';
 import { newUi, withView, type Ui } from '../../ui/ui.js';
@@ -27,6 +28,14 @@ test.each([small, wide, { columns: 60, rows: 17 }])('shares a screen of $columns
 test('counts the servers of each system by themselves, also one that has never answered', () => {
   const news = bothSystems().filter((one) => one.type !== 'register-report' || one.report.node !== 'T3');
   expect(draw(after(emptyModel, ...news))).toContain('bank ● 5 of 5 up   tokens ● 2 of 3 up');
+});
+
+test('a selected row has no colours, and its bar of money is not inverted', () => {
+  const rows = screen(played(), newUi(small), commands);
+  const selected = rows.find((row) => /^│.S1 /.test(textOf(row)))!;
+  const inside = selected.slice(1, -1);
+  expect(inside.filter(({ style }) => style !== undefined && style !== 'strong')).toEqual([]);
+  expect(textOf(inside.filter(({ inverse }) => !inverse))).toMatch(/^ {2}█[▏▎▍▌▋▊▉] {5}$/);
 });
 
 describe('the sum of the money', () => {
