@@ -94,6 +94,9 @@ jobs:
       - name: Install WebKit, beside the runner's Chrome and Firefox
         if: matrix.suite == 'browser'
         run: sudo apt-get install --yes webkit2gtk-driver xvfb
+      - name: Install a real terminal
+        if: matrix.suite == 'processes'
+        run: sudo apt-get install --yes xterm xvfb
       - run: npm run test:long -- ${{ matrix.suite }} ${{ inputs.before-release && '--before-release' || '' }}
 
   search:

@@ -20,6 +20,12 @@ export class Keyboard {
     this.#stdin.on('data', this.#read);
   }
 
+  /** Returns to raw mode after a shell has left it. Node sets a mode only if it differs from the last that it has set. */
+  takeAgain(): void {
+    this.#stdin.setRawMode(false);
+    this.#stdin.setRawMode(true);
+  }
+
   giveBack(): void {
     this.#stdin.off('data', this.#read);
     this.#stdin.pause();

@@ -31,7 +31,7 @@ async function heapAfter(frames) {
 }
 
 const frames = 1_500;
-const app = drawApp(display, { stdout, env: {} });
+const app = drawApp(display, { stdout, env: {}, onError: console.error });
 const before = await heapAfter(300);
 const after = await heapAfter(frames);
 app.unmount();

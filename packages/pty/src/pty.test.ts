@@ -34,6 +34,12 @@ test('a line comes in pieces that look alike', async () => {
   ]);
 });
 
+test('erasing to the end of a full row erases its last cell, as in XTerm', async () => {
+  run("console.log('abcde\\u001b[K'); console.log('done')", { columns: 5 });
+  await pty.shows('done');
+  expect(pty.screen[0]).toBe('abcd');
+});
+
 test('a frame of synchronized output is looked at when it is whole', async () => {
   run(
     "const { stdout } = process; stdout.write('\\u001b[?2026hfirst\\r\\n'); setTimeout(() => stdout.write('second\\u001b[?2026l'), 50)",
