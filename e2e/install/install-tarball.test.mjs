@@ -1,9 +1,12 @@
 // The tarball of the root package: installed globally, on the newest Node, and by other package managers than npm.
-import { writeFileSync } from 'node:fs';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { beforeAll, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { Pty } from '@synod/pty';
+import { repository } from '../../tools/build/shipped.mjs';
 import { condaPrograms, hasMicromamba } from '../support/conda.mjs';
 import {
+  binOf,
   installTimeoutMs,
   newProject,
   npmInstall,
@@ -46,4 +49,38 @@ test('Yarn with node_modules installs libraries and commands that work', async (
   writeFileSync(join(project, '.yarnrc.yml'), 'nodeLinker: node-modules\n');
   await run('yarn', ['add', `synod@${tarball}`], project, env);
   await tryProject(project);
+});
+
+describe('in a project with React 19.0.0', () => {
+  let project;
+  let pty;
+  beforeAll(async () => {
+    project = await npmInstall(['--save-exact', 'react@19.0.0', tarball]);
+  });
+  afterEach(() => pty.kill());
+
+  function openTerminal() {
+    const args = ['up', '--tokens', '--no-ledger'];
+    pty = new Pty(join(binOf(project), 'synod'), args, { directory: project, env: { HOME: project } });
+  }
+
+  test('the terminal UI works, and the project keeps its React', async () => {
+    const { version } = JSON.parse(readFileSync(join(project, 'node_modules/react/package.json'), 'utf8'));
+    expect(version).toBe('19.0.0');
+    openTerminal();
+    await pty.shows('never written');
+    pty.press('e');
+    await pty.shows('[e Events');
+    pty.press('q');
+    expect(await pty.exit).toMatchObject({ exitCode: 0 });
+  });
+
+  test('a crash of the first render restores the terminal, prints the error and exits with 1', async () => {
+    // The hooks of a second React fail.
+    symlinkSync(join(repository, 'node_modules/react'), join(project, 'node_modules/synod/dist/node_modules/react'));
+    openTerminal();
+    expect(await pty.exit).toMatchObject({ exitCode: 1 });
+    await pty.shows('Cannot read properties of null');
+    expect(pty.isAlternate).toBe(false);
+  });
 });
