@@ -592,6 +592,7 @@ export const differences = {
     ownVersion,
   ],
   '59ee8f70': [ownVersion],
+  bf7976a1: [ownVersion],
 };
 
 /**

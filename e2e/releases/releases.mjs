@@ -13,6 +13,7 @@ export const releases = [
   'ebca1b4b',
   '633e6b2b',
   '59ee8f70',
+  'bf7976a1',
 ];
 
 /** Those whose programs and servers are run. A night takes only the newest. */

@@ -147,4 +147,5 @@ export const reviewedTypeChanges = {
   ebca1b4b: [],
   '633e6b2b': [],
   '59ee8f70': [],
+  bf7976a1: [],
 };
