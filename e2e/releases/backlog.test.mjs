@@ -48,6 +48,7 @@ const startsIn = (journal) => journal.filter(({ event }) => event === 'start');
 test.each([
   ['0.10.0', '633e6b2b'],
   ['0.11.0', '59ee8f70'],
+  ['0.12.0', 'bf7976a1'],
 ])(
   'workers of %s and of today share a backlog under kills, with no overlap, repeat or falling token',
   async (_version, commit) => {

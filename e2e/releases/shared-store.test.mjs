@@ -31,6 +31,7 @@ describeOnLinux.each([
   ['0.9.0', 'ebca1b4b'],
   ['0.10.0', '633e6b2b'],
   ['0.11.0', '59ee8f70'],
+  ['0.12.0', 'bf7976a1'],
 ])('with %s', (_version, commit) => {
   const old = released(commit);
   describe.each([
