@@ -1,11 +1,12 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { patched, playLesson } from '../../test/patched.js';
-import { transfer } from '../../test/reading.js';
+import { heights, lastFrame, transfer } from '../../test/reading.js';
 import { addressOf } from '../../test/same-trace.js';
-import { actionsIn, solutions } from '../../test/solutions.js';
+import { actionsIn, solutions, type Step } from '../../test/solutions.js';
 import { attempt, carryOut, opened } from '../../test/students.js';
 import { lessonOn, lessons } from '../lessons/lessons.js';
 import { writeAddress } from '../run/address.js';
+import { Run } from '../run/run.js';
 import { ruleNames, type RuleName, type Setup } from '../run/script.js';
 import type { Player } from '../ui/player.js';
 import { setupOfExercise } from './exercises.js';
@@ -76,11 +77,91 @@ test('a fork does not count after a disk has lied, but does once that action is 
   expect(verdictOf(await carryOut(player, solutions['adopt-block']))).toBe('Reached with 6 actions.');
 });
 
-test('a violation other than the named harm does not count', async () => {
-  // S2 hears of the first commit, and fails an assertion before a second block is committed.
-  const player = await attempt('keep-promise', solutions['keep-promise'].toSpliced(-2, 1));
-  expect(player.getState().run.violation?.check).toContain('assertions');
-  expect(verdictOf(player)).toContain('another violation has ended the run first');
+describe('a run that another violation ends', () => {
+  const payments = [transfer('S1', 'S2', 10), transfer('S3', 'S2', 20)];
+  const cutOfProposers: Step = { type: 'cut', server: 'S1', peer: 'S3' };
+  const missingFork = 'The goal still needs two chains with different blocks at one height.';
+
+  /** S1 waits with its block chosen, until S2 has voted for that of S3. S2 then hears of the commit of S1. */
+  const lateCommit: readonly Step[] = [
+    /^accept from S3 to S2/,
+    { type: 'pause', server: 'S3' },
+    { type: 'resume', server: 'S1' },
+    'play',
+  ];
+
+  const attempts: Readonly<Record<Exclude<RuleName, 'write-back'>, readonly Step[]>> = {
+    'adopt-block': [
+      ...payments,
+      cutOfProposers,
+      transfer('S1', 'S2', 150),
+      /^accept from S1 to S2/,
+      { type: 'pause', server: 'S1' },
+      transfer('S3', 'S2', 150),
+      ...lateCommit,
+    ],
+    // Without the last split, S2 hears of the commit of S1.
+    'keep-promise': solutions['keep-promise'].toSpliced(-2, 1),
+    'store-promise': [
+      ...solutions['store-promise'].slice(0, -3),
+      /^accept from S1 to S2/,
+      { type: 'pause', server: 'S1' },
+      { type: 'mend', server: 'S2', peer: 'S3' },
+      ...lateCommit,
+    ],
+  };
+
+  test.each(Object.entries(attempts))(
+    'is told in %s that the reported fork is not in the chains',
+    async (rule, steps) => {
+      const player = await attempt(rule as RuleName, steps);
+      const { run } = player.getState();
+      expect(run.violation?.what).toContain('The logs have forked');
+      expect(heights(lastFrame(run))).toEqual([1, 0, 0]);
+      expect(verdictOf(player)).toBe(
+        `Not reached: S2 has stopped at a fork that is not yet in the chains. ${missingFork} Go back to before the violation.`,
+      );
+    },
+  );
+
+  test('is told that two chains are missing if no block has been committed', async () => {
+    // S1 votes for the block of S3, and then finds its own block chosen.
+    const player = await attempt('keep-promise', [
+      ...payments,
+      cutOfProposers,
+      transfer('S1', 'S2', 150),
+      /^prepare from S1 to S2/,
+      { type: 'pause', server: 'S1' },
+      transfer('S3', 'S2', 150),
+      /^promise from S2 to S3/,
+      { type: 'pause', server: 'S2' },
+      { type: 'resume', server: 'S1' },
+      { type: 'mend', server: 'S1', peer: 'S3' },
+      { type: 'cut', server: 'S2', peer: 'S3' },
+      /^accept from S3 to S1/,
+      { type: 'pause', server: 'S3' },
+      { type: 'resume', server: 'S2' },
+      'play',
+    ]);
+    expect(heights(lastFrame(player.getState().run))).toEqual([0, 0, 0]);
+    expect(verdictOf(player)).toContain(`S1 has stopped at a fork that is not yet in the chains. ${missingFork}`);
+  });
+
+  // No steps are known that end an exercise in a violation without a fork or a stale read, so this one is made up.
+  test.each<[RuleName, string]>([
+    ['adopt-block', missingFork],
+    ['keep-promise', missingFork],
+    ['store-promise', missingFork],
+    ['write-back', 'The goal still needs a read that begins after another has ended, and returns an older value.'],
+  ])('is told in %s what is missing, and of no fork if none is reported', (rule, missing) => {
+    const run = new Run(setupOfExercise(rule));
+    const violation = { time: run.now, check: 'A check', server: 'S1', what: 'something else is wrong' };
+    jest.spyOn(run, 'violation', 'get').mockReturnValue(violation);
+    expect(judge(rule, run)).toEqual({
+      kind: 'failed',
+      text: `Not reached: another violation has ended the run first. ${missing} Go back to before the violation.`,
+    });
+  });
 });
 
 test('an action does not start the time of an exercise', async () => {
