@@ -160,3 +160,8 @@ test('a server joins over a slow link while the ticks of a job cause newer snaps
   const { violation } = await Tape.of(kvSystem, kvSystem.plan(648_794_077));
   expect(violation?.message).toBeUndefined();
 }, 120_000);
+
+test('no server halts in the calm period of slow links, where an election is a violation (large)', async () => {
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(154_001));
+  expect(violation?.message).toBeUndefined();
+}, 120_000);
