@@ -122,6 +122,14 @@ const directed = [
     killedBy: { file: majorityReads, test: 'answers to a poll that began before it' },
   },
   {
+    name: 'a promise to a former disk that counts as an answer',
+    rule: 'a disk takes no reply to its predecessor',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'height <= this.#context.registration.since',
+    replace: 'height < this.#context.registration.since',
+    killedBy: { file: orders, test: 'no stale read at a new disk in a few seeds' },
+  },
+  {
     name: 'a promise of an earlier round that counts as an answer',
     rule: 'a statement holds every transfer committed before the call, or warns',
     file: '../paxos/src/learner/read-barrier.ts',

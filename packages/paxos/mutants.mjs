@@ -16,6 +16,14 @@ const slowLinks = 'src/slow-links.slow.test.ts';
 
 export const mutants = [
   {
+    name: 'a new disk that numbers its heartbeats as its predecessor did',
+    rule: 'a disk takes no reply to its predecessor',
+    file: 'src/multi/heartbeat-range.ts',
+    find: 'this.#isFounder = since === 0;',
+    replace: 'this.#isFounder = since !== undefined;',
+    killedBy: { file: multiOrders, test: 'a new disk of a former leader, in a few seeds' },
+  },
+  {
     name: 'a new leader that ignores accepted blocks, in random orders',
     rule: 'P2c',
     file: 'src/multi/election.ts',
