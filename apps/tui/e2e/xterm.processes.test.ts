@@ -36,7 +36,7 @@ function start(command: string, args: readonly string[], env = {}): ChildProcess
 /** The rows that XTerm shows after the view has changed. */
 async function screenOfXterm(...flags: readonly string[]): Promise<string[]> {
   const server = start('Xvfb', ['-displayfd', '1', '-nolisten', 'tcp']);
-  const [display] = await once(server.stdout!, 'data');
+  const [display] = (await once(server.stdout!, 'data')) as [Buffer];
   const settings = ['printerCommand: cat > part && mv part screen', 'printAttributes: 0', 'printerAutoClose: true'];
   const resources = settings.flatMap((setting) => ['-xrm', `XTerm*${setting}`]);
   const env = { DISPLAY: `:${String(display).trim()}`, LC_ALL: 'C.UTF-8' };
