@@ -9,6 +9,9 @@ import type { ValueItem } from '../messages.js';
 import { isNewer, tagOf, type Timestamp } from '../timestamp.js';
 import { isLarge } from '../transfers.js';
 
+/** The most keys for which the size of a stale value is remembered. The oldest gives way, because it may never be read again. */
+const maxStaleSizes = 1_000;
+
 /**
  * Reads registers. It takes the newest cell among a quorum's replies, and makes sure that a quorum holds it before
  * returning it.
@@ -20,17 +23,29 @@ export class Reader extends Coordinator<Operation> {
    * such a value fails before the reply arrives. The reply's size then tells the next read how long to wait.
    */
   readonly #missed = new Map<string, Timestamp & { readonly bytes: number }>();
+  /**
+   * The size of a stale replica's value, if it is larger than this node's. Say that S1 has overwritten 1 MB with a short
+   * value, and S2 has missed that. A quorum may need S2, and only a read that waits for its long reply can repair it.
+   */
+  readonly #staleSizes = new Map<string, number>();
 
   override values(from: NodeId, items: readonly ValueItem[], effects: Effects<RegisterProtocol>, now: Time): void {
     super.values(from, items, effects, now);
     for (const item of items) if (isLarge(item)) this.#noteSize(item.key, item.cell!);
   }
 
-  /** A read expects a value like this node's own, unless it knows of a newer one. */
+  /** A read expects a value like this node's own, unless it knows of a newer one, or of a larger stale one. */
   protected expectedBytes(key: string): number {
     const own = this.parts.registers.cell(key);
     const missed = this.#missed.get(key);
-    return missed && isNewer(missed, own) ? missed.bytes : (own?.value?.length ?? 0);
+    const newestBytes = missed && isNewer(missed, own) ? missed.bytes : (own?.value?.length ?? 0);
+    return Math.max(newestBytes, this.#staleSizes.get(key) ?? 0);
+  }
+
+  /** A stale value's size serves one round. Otherwise every later read without a quorum would wait for that value. */
+  protected override end(round: Round<Operation>): void {
+    this.#staleSizes.delete(round.key);
+    super.end(round);
   }
 
   protected start(round: Round<Operation>, effects: Effects<RegisterProtocol>, now: Time): void {
@@ -69,6 +84,14 @@ export class Reader extends Coordinator<Operation> {
     const isMissed = isNewer(cell, this.parts.registers.timestamp(key));
     if (isMissed) this.#missed.set(key, { counter, writer, incarnation, bytes: value!.length });
     else this.#missed.delete(key);
+    if (value!.length > this.expectedBytes(key)) this.#noteStaleSize(key, value!.length);
+  }
+
+  #noteStaleSize(key: string, bytes: number): void {
+    this.#staleSizes.set(key, bytes);
+    if (this.#staleSizes.size <= maxStaleSizes) return;
+    const [oldest] = this.#staleSizes.keys();
+    this.#staleSizes.delete(oldest!);
   }
 
   #answer(round: Round<Operation>, cell: Cell | undefined, effects: Effects<RegisterProtocol>): void {
