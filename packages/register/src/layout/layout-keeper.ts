@@ -86,6 +86,7 @@ export class LayoutKeeper {
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
     if (up) this.#linked.add(peer);
     else this.#linked.delete(peer);
+    if (up) this.#handover?.askAgain(peer);
     // Nodes that share a replica set with this one get the layout from `Membership.link`. All others get it here.
     if (up && !this.#parts.membership.standing.isPeer(peer)) this.tell(peer, effects);
   }

@@ -101,9 +101,14 @@ export class Registers {
     return this.#cells.cell(key);
   }
 
+  /** Whether a cell with this timestamp is newer than the one that this node holds. */
+  lacks(key: string, timestamp: Timestamp): boolean {
+    return isNewer(timestamp, this.#cells.timestamp(key));
+  }
+
   /** Stores a cell if it is newer than the one that this node holds, so that a register's timestamp never decreases. */
   adopt(key: string, set: ReplicaSet, cell: Cell, effects: Effects<RegisterProtocol>): void {
-    if (!isNewer(cell, this.#cells.timestamp(key))) return;
+    if (!this.lacks(key, cell)) return;
     if (!this.#storedSets.has(set.number)) {
       this.#storedSets.add(set.number);
       effects.put(registerKeys.set(set.number), { kind: 'set', writer: set.writer, replicas: set.replicas });
