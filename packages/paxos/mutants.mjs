@@ -8,6 +8,7 @@ const attempt = 'src/proposer/attempt.test.ts';
 const bounded = 'src/bounded.slow.test.ts';
 const consensus = 'src/consensus.test.ts';
 const localLog = 'src/log/local-log.test.ts';
+const formerDisk = 'src/multi/former-disk.test.ts';
 const multiOrders = 'src/multi/orders.slow.test.ts';
 const multiWalk = { file: multiOrders, test: 'in a few seeds' };
 const paper = 'src/paxos-made-simple.test.ts';
@@ -22,6 +23,22 @@ export const mutants = [
     find: 'this.#isFounder = since === 0;',
     replace: 'this.#isFounder = since !== undefined;',
     killedBy: { file: multiOrders, test: 'a new disk of a former leader, in a few seeds' },
+  },
+  {
+    name: 'a new disk that numbers its changes as its predecessor did',
+    rule: 'a disk takes no reply to its predecessor',
+    file: 'src/multi/requests.ts',
+    find: 'Math.floor(context.options.random() * 2 ** 48)',
+    replace: '0',
+    killedBy: { file: formerDisk, test: 'the `declined` of its predecessor' },
+  },
+  {
+    name: 'a permission to become ready that counts for any disk',
+    rule: 'a disk takes no reply to its predecessor',
+    file: 'src/multi/instances/presence.ts',
+    find: 'since !== identity.since || session',
+    replace: 'since < 0 || session',
+    killedBy: { file: formerDisk, test: 'the `cleared` of its predecessor' },
   },
   {
     name: 'a new leader that ignores accepted blocks, in random orders',

@@ -207,6 +207,14 @@ const directed = [
     replace: '        this.#reader.values',
     killedBy: { file: scenarios, test: '07-restart' },
   },
+  ...['a refill', 'a replacement'].map((way) => ({
+    name: `request ids that a new disk repeats after ${way}`,
+    rule: 'a disk takes no reply to its predecessor',
+    file: 'src/machine.ts',
+    find: '        if (message.incarnation !== this.#incarnation) return;\n        this.#reader.values',
+    replace: '        this.#reader.values',
+    killedBy: { file: orders, test: `its predecessor after ${way} in a few seeds` },
+  })),
   {
     name: 'an incarnation that is not durable',
     rule: 'durable before its first use, new at every start',

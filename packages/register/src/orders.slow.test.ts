@@ -9,7 +9,7 @@ import {
 import type { Client } from '../../simulator/test/order-search/model.js';
 import { randomWalks } from '../../simulator/test/order-search/random-walk.js';
 import { StateGraph } from '../../simulator/test/order-search/state-graph.js';
-import { clientAt, registerModel, type RegisterModel } from '../test/order-model.js';
+import { clientAt, operatorAt, registerModel, type RegisterModel } from '../test/order-model.js';
 import { oneCrash, open, search, singleWriter } from '../test/searches.js';
 import { registerMachine } from './machine.js';
 import type { RegisterProtocol } from './protocol.js';
@@ -179,3 +179,49 @@ test.each([
   },
   longestMs,
 );
+
+describe.each([
+  ['a refill', []],
+  ['a replacement', [operatorAt('S1', 'S3')]],
+])('random orders let a new disk take no reply to its predecessor after %s', (_, operators) => {
+  const servers = ['S1', 'S2', 'S3'];
+  const writes = (server: string) => Array.from({ length: 12 }, (_, i) => `write ${server}.${i}`);
+  const reads = Array.from({ length: 24 }, () => 'read');
+  const clients = [
+    ...operators,
+    clientAt('S1', ...writes('S1')),
+    { ...clientAt('S3', ...writes('S3')), name: 'writer' },
+    { ...clientAt('S3', ...reads), name: 'reader' },
+  ];
+  const model: RegisterModel = {
+    ...registerModel(registerMachine, 'any', clients),
+    startsLinked: true,
+    losingDisks: ['S3'],
+    // S3 misses the writes of S1, so its own cell cannot make up for an old reply.
+    isLost: ({ from, server, message }) => from === 'S1' && server === 'S3' && message.type === 'write',
+    // The lost disk leaves replies with the request numbers that the new one will use.
+    opening(script) {
+      for (let calls = 0; calls < 6; calls++) {
+        script.call('S3', 'writer');
+        script.call('S3', 'reader');
+        script.settle(...servers);
+      }
+      script.loseDisk('S3');
+    },
+  };
+  const steady = { 'link up': 0, 'link down': 0, 'old message': 0, crash: 0, timer: 10, loss: 5, isolation: 3 };
+  const weights = { ...steady, call: 6, 'message to a former disk': 60 };
+
+  test.each([
+    ['in a few seeds', 100],
+    ['in many seeds (large)', 3_000],
+  ])(
+    '%s',
+    (_, seeds) => {
+      const histories = randomWalks(model, { seeds, steps: 400, weights, replays: ['value', 'ack'] });
+      // Only the new disk makes this write.
+      expect(histories.flatMap(({ versions }) => versions.map(({ value }) => value))).toContain('S3.11');
+    },
+    longestMs,
+  );
+});

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import type { NodeId } from '@synod/kernel';
 import type { Client, DiskAge, Model, Observe } from '../../simulator/test/order-search/model.js';
 import type { registerMachine } from '../src/machine.js';
+import { newIncarnation } from '../src/membership/incarnation.js';
 import type { RegisterMessage } from '../src/messages.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../src/protocol.js';
 import { isLaterTag, tagOf, type Tag } from '../src/timestamp.js';
@@ -46,6 +47,8 @@ const key = 'k';
 const unwritten = 'nothing';
 /** The value that a delete writes. Unlike the others, it may have several tags. */
 const deleted = 'deleted';
+/** A replacement draws its identity from this, so that `replace` can name it. */
+const newDiskRandom = () => 0.25;
 
 /** A client with commands such as `read`, `delete` and `write a`. No two writes may have the same value. */
 export function clientAt(server: NodeId, ...lines: string[]): Client<RegisterProtocol> {
@@ -56,7 +59,16 @@ export function clientAt(server: NodeId, ...lines: string[]): Client<RegisterPro
   return { server, commands };
 }
 
-/** A server without links asks all replicas at once, so any majority may answer without a timer. */
+/** A client, named `replace`, that gives the place of `node` to its new disk. */
+export function operatorAt(server: NodeId, node: NodeId): Client<RegisterProtocol> {
+  const command = { type: 'replace', node, disk: newIncarnation(newDiskRandom), address: `${node}:1` } as const;
+  return { server, name: 'replace', commands: [command] };
+}
+
+/**
+ * A server without links asks all replicas at once, so any majority may answer without a timer. A new disk waits for the
+ * operator if there is one, and otherwise claims its place itself.
+ */
 export function registerModel(
   define: typeof registerMachine,
   writer: NodeId,
@@ -64,6 +76,7 @@ export function registerModel(
   servers = ['S1', 'S2', 'S3'],
 ): RegisterModel {
   const replicaSet = { writer, replicas: servers };
+  const hasOperator = clients.some(({ name }) => name === 'replace');
   return {
     servers,
     clients,
@@ -71,8 +84,12 @@ export function registerModel(
     delaysOwnMessages: false,
     longestWaitMs: Infinity,
     emptyHistory: { versions: [{ value: unwritten, tag: undefined }], open: [], holdings: noHoldings(servers) },
-    define: (self, random) =>
-      define({ self, members: servers, replicaSetOf: () => replicaSet, replicaSets: [replicaSet], random }),
+    define(self, drawn, disk) {
+      const replacement = hasOperator && disk !== 'first';
+      const random = hasOperator && disk === 'empty' ? newDiskRandom : drawn;
+      const sets = { replicaSetOf: () => replicaSet, replicaSets: [replicaSet] };
+      return define({ self, members: servers, ...sets, random, replacement });
+    },
     observer: (server, _, disk) => observer(server, disk),
     judge,
     showMessage,
@@ -82,14 +99,18 @@ export function registerModel(
 
 function observer(server: NodeId, disk: DiskAge): Observe<RegisterProtocol, CallEvent | Fact> {
   const atStart: Fact[] = disk === 'empty' ? [{ kind: 'new disk', server }] : [];
+  /** The operator's call is no operation on the register. */
+  let operatorsCall: number | undefined;
   return (input, { persist, complete }) => {
     const events: (CallEvent | Fact)[] = atStart.splice(0);
-    if (input.kind === 'invoke') events.push({ kind: 'call', id: input.id, command: input.command });
+    if (input.kind === 'invoke' && input.command.type === 'replace') operatorsCall = input.id;
+    else if (input.kind === 'invoke') events.push({ kind: 'call', id: input.id, command: input.command });
     for (const { value } of persist) {
       if (value?.kind === 'cell') events.push({ kind: 'stored', server, tag: tagOf(value) });
       if (value?.kind === 'node') events.push({ kind: 'standing', server, standing: value.standing });
     }
     for (const { id, result } of complete) {
+      if (id === operatorsCall) continue;
       events.push({ kind: 'answer', id, result, isOnNewDisk: disk !== 'first' });
       if ('tag' in result) events.push({ kind: 'answered', tag: result.tag });
     }

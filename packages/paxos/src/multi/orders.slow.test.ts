@@ -101,14 +101,14 @@ describe('every order of messages keeps the relations of Multi-Paxos', () => {
 });
 
 /** Walks, and returns the profile's situations that no seed has reached. */
-function walk({ setting, weights, steps, situations }: Profile, seeds: number): string[] {
+function walk({ setting, weights, steps, situations = {}, replays }: Profile, seeds: number): string[] {
   const model = multiModel(multiPaxos, setting);
   const missed = new Set(Object.keys(situations));
   const judge: MultiModel['judge'] = (history, fact) => {
     for (const name of missed) if (situations[name]!(fact, history)) missed.delete(name);
     return model.judge(history, fact);
   };
-  randomWalks({ ...model, judge }, { seeds, steps, weights });
+  randomWalks({ ...model, judge }, { seeds, steps, weights, replays });
   return [...missed];
 }
 

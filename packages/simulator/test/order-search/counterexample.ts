@@ -4,8 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Protocol } from '@synod/kernel';
 import { numbered, shrinkSteps, type Failure } from '../shrink-steps.js';
 import { fingerprint } from './fingerprint.js';
-import type { Delivery, Model, Step } from './model.js';
-import { typeOf } from './opening.js';
+import { typeOf, type Delivery, type Model, type Step } from './model.js';
 import { bootstrap, Run, type Disks } from './run.js';
 
 interface Replayed<P extends Protocol> extends Failure<Step<P>> {

@@ -87,3 +87,7 @@ export type LocalStep = { readonly server: NodeId } & (
 );
 
 export type Step<P extends Protocol> = Delivery<P> | LocalStep;
+
+export function typeOf<P extends Protocol>(model: Model<P, unknown, unknown>, { message }: Delivery<P>): string {
+  return model.showMessage(message).split(' ')[0]!;
+}

@@ -2,7 +2,7 @@
 // only rarely. Its steps are judged like all others. The messages that it has delivered or lost never arrive again.
 import assert from 'node:assert/strict';
 import type { Protocol } from '@synod/kernel';
-import type { Delivery, Model, Script, Step } from './model.js';
+import { typeOf, type Delivery, type Model, type Script, type Step } from './model.js';
 import type { Run } from './run.js';
 
 export interface Opening<P extends Protocol> {
@@ -51,8 +51,4 @@ export function playOpening<P extends Protocol, History, Event>(
   };
   model.opening?.(script);
   return { steps, inFlight };
-}
-
-export function typeOf<P extends Protocol>(model: Model<P, unknown, unknown>, { message }: Delivery<P>): string {
-  return model.showMessage(message).split(' ')[0]!;
 }

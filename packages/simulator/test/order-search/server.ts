@@ -65,6 +65,10 @@ export class Server<P extends Protocol, Event> {
     return { records: this.#records, starts: this.#starts };
   }
 
+  get machine(): Machine<P> {
+    return this.#machine;
+  }
+
   /** All that decides how the server goes on. */
   get state(): unknown {
     const records = [...this.#records.keys()].sort().map((key) => [key, this.#records.get(key)]);
