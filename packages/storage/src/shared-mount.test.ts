@@ -7,6 +7,8 @@ const mountinfo = String.raw`21 1 0:20 / / rw - overlay overlay rw
 31 30 0:32 / /mnt/far\040away/secret rw - fuse.gocryptfs /secret rw
 32 21 0:33 / /mnt/vm rw - fuse.mergerfs pool rw
 33 32 0:34 / /mnt/vm rw - virtiofs share rw
+34 21 0:35 / /mnt/azure rw - fuse blobfuse2 rw
+35 21 0:36 / /mnt/plain rw - fuse /dev/fuse rw
 `;
 jest.unstable_mockModule('node:fs/promises', () => ({
   ...fs,
@@ -34,6 +36,9 @@ onLinux.each<[string, bigint | Error, string | undefined]>([
   ['/mnt/far away/data', fuse, 'sshfs'],
   ['/mnt/vm', fuse, 'virtiofs'],
   ['/mnt/far away/secret/data', fuse, undefined],
+  ['/docker', 0x6a656a63n, 'a bind mount of Docker Desktop'],
+  ['/mnt/azure', fuse, 'blobfuse2'],
+  ['/mnt/plain', fuse, undefined],
   ['/mnt/vm2', fuse, undefined],
   ['/ext4', 0xef53n, undefined],
   ['/overlayfs', 0x794c7630n, undefined],
