@@ -71,7 +71,7 @@ export default {
       ignoreDependencies: ['@synod/transport'],
     },
     'packages/storage': {
-      entry: ['src/**/*.test.ts', 'test/writer.ts'],
+      entry: ['src/**/*.test.ts', 'test/writer.ts', 'test/failed-set-format.ts'],
       project: ['{src,test}/**/*.ts'],
     },
   },

@@ -3,7 +3,7 @@
 // LevelDB appends a record to its manifest for each new table. If only the first sector of that record reaches the disk,
 // LevelDB refuses the whole store, although nothing is lost: it removes the files that a record replaces only after it
 // has synced the record. For the same reason a damaged record that was synced shows itself, because files that the
-// earlier records name are missing.
+// earlier records name are missing, or are stale copies that leave a gap in the logs.
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rootOf } from './errors.js';
