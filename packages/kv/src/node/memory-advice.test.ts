@@ -46,3 +46,16 @@ test('a container that has room for the store is advised the largest heap that f
     expect.stringMatching(/run that server with NODE_OPTIONS=--max-old-space-size=352$/),
   ]);
 });
+
+test.each(['--max-old-space-size=2048', '--max_old_space_size=2048'])(
+  'the advice names the command line if %s there would override the variable',
+  (flag) => {
+    process.execArgv.push(flag);
+    try {
+      const advice = `run that server with --max-old-space-size=352 on Node's command line, in place of ${flag}`;
+      expect(warningsAt({ store: 75, heap: 2_048, memory: 512 })).toEqual([expect.stringContaining(advice)]);
+    } finally {
+      process.execArgv.pop();
+    }
+  },
+);
