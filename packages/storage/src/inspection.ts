@@ -8,9 +8,10 @@ import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
 import { readMended, type Mended } from './mending.js';
 import { readIdentity, replay } from './recovery.js';
-import { copyStore, stampOfStore } from './store-copy.js';
+import { copyStore, logBytesIn, stampOfStore } from './store-copy.js';
 import { Table } from './table.js';
 import { makeTemporaryDirectory } from './temporary-directory.js';
+import { copyPrefix, TemporaryRoom } from './temporary-room.js';
 
 const mostAttempts = 5;
 
@@ -24,14 +25,25 @@ export class Inspection {
 
   /**
    * Copies the store of a directory into a folder under `temporary` and opens it. The copy has every write that was
-   * durable at the call. Rejects with `SynodError`: `config` if there is no store, `corrupt` if it is damaged,
-   * `unavailable` if it changes faster than it can be copied. Errors of `node:fs` during the copying are passed on.
+   * durable at the call. Rejects with `SynodError`: `config` if there is no store, or no room in the system's temporary
+   * directory; `corrupt` if it is damaged; `unavailable` if it changes faster than it can be copied. Other errors of
+   * `node:fs` during the copying are passed on. On the store's own disk, the copy leaves the store 128 MiB, or half of
+   * the free space if that is less.
    */
   static async open(directory: string, temporary = tmpdir()): Promise<Inspection> {
+    return Inspection.openWithin(directory, temporary, await TemporaryRoom.measure([directory], temporary));
+  }
+
+  /**
+   * Like `open`, for a command whose copies share one `room`.
+   *
+   * @internal
+   */
+  static async openWithin(directory: string, temporary: string, room: TemporaryRoom): Promise<Inspection> {
     for (let attempt = 1; ; attempt++) {
       const before = await stampOfStore(directory);
       try {
-        return await Inspection.#openCopy(directory, temporary);
+        return await Inspection.#openCopy(directory, temporary, room);
       } catch (error) {
         const seemsDamaged = error instanceof SynodError && error.code === 'corrupt';
         if (!seemsDamaged || attempt === mostAttempts) throw error;
@@ -43,23 +55,24 @@ export class Inspection {
     }
   }
 
-  static async #openCopy(directory: string, temporary: string): Promise<Inspection> {
+  static async #openCopy(directory: string, temporary: string, room: TemporaryRoom): Promise<Inspection> {
     await requireStore(directory);
-    const copy = makeTemporaryDirectory('synod-inspection-', temporary);
+    const copy = makeTemporaryDirectory(copyPrefix, temporary);
     try {
-      await copyStore(directory, copy);
+      await copyStore(directory, copy, room);
+      await room.require(await logBytesIn(copy));
       const database = await openDatabase(copy, false);
       return await closingOnError(database, async () => {
         const table = new Table(database);
         const identity = readIdentity(table, directory);
         const mended = readMended(table);
-        const journal = await replay(table, directory);
+        const journal = await replay(table, directory, undefined, (bytes) => room.require(bytes));
         const storage = new LevelStorage(database, { identity, fresh: false, journal, mended });
         return new Inspection(storage, copy);
       });
     } catch (error) {
       await rm(copy, { recursive: true, force: true });
-      throw aboutOriginal(error, copy, directory);
+      throw await room.explain(aboutOriginal(error, copy, directory));
     }
   }
 

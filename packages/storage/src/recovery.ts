@@ -83,8 +83,15 @@ async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promi
  * ready for appending. A torn last entry is dropped. The others are written again because reading them does not prove
  * them durable: after a failed sync, they may exist only in the page cache. Throws `SynodError` `corrupt` if the
  * journal has a gap, or does not continue the checkpoint.
+ *
+ * @param beforeWrite - Receives the size of the checkpoint, and may reject to prevent it.
  */
-export async function replay(table: Table, directory: string, open?: OpenFile): Promise<Journal> {
+export async function replay(
+  table: Table,
+  directory: string,
+  open?: OpenFile,
+  beforeWrite?: (bytes: number) => Promise<void>,
+): Promise<Journal> {
   return opening(directory, async () => {
     const checkpoint = table.get(CHECKPOINT_KEY);
     if (checkpoint === undefined) throw corruptStore(directory, `has lost its checkpoint`);
@@ -94,11 +101,18 @@ export async function replay(table: Table, directory: string, open?: OpenFile): 
       const { entries, last } = journal.read(covered);
       const changes: Changes = new Map();
       for (const { puts } of entries) apply(changes, puts);
+      await beforeWrite?.(bytesOf(changes));
       if (entries.length > 0) await (await prepareCheckpoint(table, changes, last, () => Infinity))();
       journal.turn();
       return journal;
     });
   });
+}
+
+function bytesOf(changes: Changes): number {
+  let bytes = 0;
+  for (const [key, value] of changes) bytes += key.length + (value?.length ?? 0);
+  return bytes;
 }
 
 async function opening<T>(directory: string, attempt: () => Promise<T>): Promise<T> {

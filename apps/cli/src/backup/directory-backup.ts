@@ -1,9 +1,9 @@
 import { SynodError } from '@synod/kernel';
 import { divergenceIn, replica, votersIn } from '@synod/replica/internal/backup';
 import type { Image } from '@synod/server/internal/backup';
-import { writeBackup, writeDisks, type Backup } from './backup-file.js';
+import { writeBackup, writeDisks, type Backup, type Output } from './backup-file.js';
 import type { TakenBackup } from './take-backup.js';
-import { adviseOnDamage, checkBackup, readCopies, systemOf } from './verify.js';
+import { adviseOnDamage, checkBackup, readCopies, roomForCopies, systemOf, type Disk } from './verify.js';
 
 /**
  * Writes a backup from the data directory of a replica or a key-value store, whether its server runs or not. It changes
@@ -11,17 +11,20 @@ import { adviseOnDamage, checkBackup, readCopies, systemOf } from './verify.js';
  */
 export async function backUpDirectory(directory: string, path: string): Promise<TakenBackup> {
   let omissions: string[] = [];
-  const write = (file: string): Promise<void> =>
-    readCopies([directory], async (disks) => {
+  const room = await roomForCopies([directory]);
+  const write = (output: Output): Promise<void> => {
+    const writeCopies = async (disks: Disk[]): Promise<void> => {
       omissions = await omissionsOf(disks[0]!, directory);
-      await writeDisks(file, disks);
-    });
+      await writeDisks(output, disks);
+    };
+    return readCopies([directory], writeCopies, room);
+  };
   const check = async (backup: Backup): Promise<TakenBackup> => ({
     ...(await checkBackup(backup)),
     omissions,
     skipped: [],
   });
-  return writeBackup(path, write, check).catch(adviseOnDamage);
+  return writeBackup(path, write, check, room).catch(adviseOnDamage);
 }
 
 /** Only a sole voter is certain to have every acknowledged write. Rejects for a disk that cannot stand for its cluster. */

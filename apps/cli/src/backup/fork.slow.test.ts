@@ -77,7 +77,7 @@ test('after a fork, recover names the sides, and makes a serving cluster from ei
   await readDisks(directories, (disks) =>
     writeBackup(
       backup,
-      (file) => writeDisks(file, disks),
+      (output) => writeDisks(output, disks),
       async () => {},
     ),
   );

@@ -80,7 +80,7 @@ export async function recover(
       // The new cluster takes its generation from this file, which also lets `restore` make a directory on another machine.
       return writeBackup(
         join(out, backupName),
-        (file) => writeDisks(file, disks),
+        (output) => writeDisks(output, disks),
         async (backup) => {
           const { images } = backup;
           const { cluster, revision, warnings } = await planOf(images, choices);

@@ -5,6 +5,7 @@ import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
 import type { Mended } from '@synod/storage/internal/mending';
+import { TemporaryRoom } from '@synod/storage/internal/temporary-room';
 import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
@@ -108,15 +109,25 @@ export async function readDisks<T>(directories: readonly string[], use: (disks: 
   return readCopies(directories, use);
 }
 
+/** The room in the system's temporary directory for copies of these data directories. */
+export function roomForCopies(directories: readonly string[]): Promise<TemporaryRoom> {
+  return TemporaryRoom.measure(directories.map((directory) => storeIn(directory)));
+}
+
 /** Opens temporary copies of the stores in data directories, and passes them to `use`. */
-export function readCopies<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
+export async function readCopies<T>(
+  directories: readonly string[],
+  use: (disks: Disk[]) => Promise<T>,
+  sharedRoom?: TemporaryRoom,
+): Promise<T> {
+  const room = sharedRoom ?? (await roomForCopies(directories));
   return withTemporaryDirectory(async (temporary) => {
     const opened: Inspection[] = [];
     try {
       const disks: Disk[] = [];
       for (const directory of directories) {
         if (existsSync(unfinishedStoreIn(directory))) throw corrupt(`the restore into ${directory} has not finished`);
-        const store = await Inspection.open(storeIn(directory), temporary);
+        const store = await Inspection.openWithin(storeIn(directory), temporary, room);
         opened.push(store);
         disks.push(await diskOf(store));
       }

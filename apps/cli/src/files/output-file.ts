@@ -16,10 +16,11 @@ import { SynodError } from '@synod/kernel';
 import { emptied, openWritable } from '@synod/server/writable';
 import { syncPath } from '@synod/storage';
 import { renameWhenFree } from '@synod/storage/internal/portable-files';
+import { spoolName } from '@synod/storage/internal/temporary-room';
 import { remove, undoOnFailure, withTemporaryDirectory } from './undo.js';
 
-/** Writes a regular file, which it may also read back. */
-type Write<T> = (file: string) => Promise<T>;
+/** Writes a regular file, which it may also read back. A file that `isSpooled` is in the system's temporary directory. */
+type Write<T> = (file: string, isSpooled: boolean) => Promise<T>;
 
 /** As many links as Linux follows. */
 const maxLinks = 40;
@@ -37,7 +38,7 @@ export async function replaceFile<T>(path: string, write: Write<T>): Promise<T> 
   return undoOnFailure(async (undo) => {
     const [target, partial] = makePartial(path);
     undo(() => remove(partial));
-    const result = await write(partial);
+    const result = await write(partial, false);
     const file = await open(partial, 'r+');
     try {
       if (old) {
@@ -147,9 +148,9 @@ async function writeThrough<T>(path: string, write: Write<T>): Promise<T> {
   const output = stream ? undefined : await open(path, flags).catch(refusePath('write', path));
   try {
     return await withTemporaryDirectory(async (directory) => {
-      const file = join(directory, 'output');
+      const file = join(directory, spoolName);
       await writeFile(file, '');
-      const result = await write(file);
+      const result = await write(file, true);
       try {
         if (stream) await pipeline(createReadStream(file), stream, { end: false });
         if (output) await writeFile(output, createReadStream(file));
