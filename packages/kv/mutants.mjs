@@ -1032,6 +1032,22 @@ export const mutants = [
     killedBy: busy('reaches a deep caller before'),
   },
   {
+    name: 'a queue of results without its fast path',
+    rule: 'in an idle program, a cache that a watch feeds has a write when its caller goes on',
+    file: 'src/common/result-queue.ts',
+    find: 'const fewResults = 8;',
+    replace: 'const fewResults = 0;',
+    killedBy: busy('a cache that a watch feeds'),
+  },
+  {
+    name: 'a watch that drops its waiting event at an abort',
+    rule: 'a script gets the event of its last write',
+    file: 'src/client/watches.ts',
+    find: 'if (turn) await turn;',
+    replace: 'if (turn) await turn;\n            if (isAborted) break;',
+    killedBy: busy('gets the event of its last write'),
+  },
+  {
     name: 'a write that overtakes the start of a watch',
     rule: 'a watch sees the writes that its client makes after the call',
     file: 'src/client/watches.ts',

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { afterAll, afterEach, expect, jest, test } from '@jest/globals';
+import { afterCallback, realTime } from '@synod/kernel/internal/real-time';
 import { seededRandom } from '@synod/simulator';
 import { KvClient } from '../src/client/kv-client.js';
 import { withJobs } from '../src/jobs/client-jobs.js';
+import type { WatchEvent, WatchOptions } from '../src/protocol/api.js';
 import type { Backend } from '../src/protocol/protocol.js';
 import { runOnce } from '../src/run-once.js';
 import { startNode } from '../src/server/start-node.js';
@@ -13,6 +15,7 @@ import { ScriptedLoop } from './scripted-loop.js';
 const loop = new ScriptedLoop();
 const clients: KvClient[] = [];
 afterEach(async () => {
+  jest.useRealTimers();
   for (const kv of clients.splice(0)) await loop.runUntil(kv.close());
 });
 afterAll(() => void jest.restoreAllMocks());
@@ -33,11 +36,16 @@ async function openStore() {
       arrivals.set(revision, loop.callback);
     }
   });
-  const kv = withJobs(new KvClient({ ...backend, call }, undefined));
+  const observed: Backend = { ...backend, call };
+  const kv = withJobs(new KvClient(observed, undefined));
   clients.push(kv);
   // A new store enables its feature level, and the program of the last test ceases to count as busy.
-  await loop.runUntil(new Promise<void>((resolve) => loop.after(10_000, resolve)));
-  return { kv, node, arrivals };
+  await pause(10_000);
+  return { kv, node, arrivals, backend: observed };
+}
+
+function pause(ms: number): Promise<void> {
+  return loop.runUntil(new Promise<void>((resolve) => loop.after(ms, resolve)));
 }
 
 function times<T>(count: number, make: (i: number) => T): T[] {
@@ -47,6 +55,20 @@ function times<T>(count: number, make: (i: number) => T): T[] {
 /** Passes an outcome on through `depth` async functions, as the layers of a program do. */
 async function through<T>(depth: number, call: Promise<T>): Promise<T> {
   return depth === 0 ? await call : await through(depth - 1, call);
+}
+
+/** Starts a loop over a watch that works for `workMs` on each event, and resolves once the watch waits for changes. */
+async function startReader(changes: AsyncIterable<WatchEvent>, workMs = 0) {
+  const reader = { events: [] as WatchEvent[], hasEnded: false };
+  void (async () => {
+    for await (const event of changes) {
+      reader.events.push(event);
+      loop.work(workMs);
+    }
+    reader.hasEnded = true;
+  })();
+  await pause(10);
+  return reader;
 }
 
 async function runRandomProgram(seed: number): Promise<void> {
@@ -316,4 +338,282 @@ test('a busy reader that stays within the listing of a watch opens no stream of 
   };
   await loop.runUntil(program());
   expect(node.index.size).toBe(0);
+});
+
+test.each([2, 3, 4, 5, 6])(
+  'in an idle program, a cache that a watch feeds has a write when its caller goes on: %i async layers',
+  async (layers) => {
+    const { kv } = await openStore();
+    const { events } = await startReader(kv.watch('key'));
+    const save = async () => {
+      await through(layers - 1, kv.put('key', 'value'));
+      return events.length;
+    };
+    expect(await loop.runUntil(save())).toBe(1);
+  },
+);
+
+test.each([
+  { writers: 1, workMs: 0 },
+  { writers: 12, workMs: 0 },
+  { writers: 1, workMs: 60 },
+  { writers: 12, workMs: 60 },
+])('the result of a write comes before its own event: %j', async ({ writers, workMs }) => {
+  const { kv } = await openStore();
+  const rounds = 4;
+  const own = new Set<number>();
+  const read = async (initial: boolean) => {
+    const wasKnown: boolean[] = [];
+    for await (const { revision } of kv.watch('key/', { prefix: true, initial })) {
+      if (wasKnown.push(own.has(revision)) === writers * rounds) break;
+    }
+    return wasKnown;
+  };
+  const write = async (i: number) => {
+    for (let round = 0; round < rounds; round++) {
+      own.add(await kv.put(`key/${i}`, ''));
+      if (i === 0) loop.work(workMs);
+    }
+  };
+  const readers = Promise.all([read(false), read(true)]);
+  await pause(10);
+  await loop.runUntil(Promise.all(times(writers, write)));
+  expect((await loop.runUntil(readers)).flat()).not.toContain(false);
+});
+
+test.each<[string, (kv: KvClient, cancel: AbortController) => unknown]>([
+  ['an abort', (_, cancel) => cancel.abort()],
+  ['a close', (kv) => kv.close()],
+  ['an immediate and an abort', (_, cancel) => realTime.endOfTurn().then(() => cancel.abort())],
+  ['an immediate and a close', (kv) => realTime.endOfTurn().then(() => kv.close())],
+])('a script that works after each write gets the event of its last write, also after %s', async (_, end) => {
+  for (const steps of [1, 4]) {
+    const { kv } = await openStore();
+    const cancel = new AbortController();
+    const reader = await startReader(kv.watch('progress', { signal: cancel.signal }));
+    const script = async () => {
+      for (let step = 0; step < steps; step++) {
+        await kv.put('progress', step);
+        loop.work(100);
+      }
+      await end(kv, cancel);
+      await kv.close();
+    };
+    await loop.runUntil(script());
+    expect(reader.events).toHaveLength(steps);
+    expect(reader.hasEnded).toBe(true);
+  }
+});
+
+test.each<[string, (changes: AsyncIterator<WatchEvent>, cancel: AbortController) => unknown]>([
+  ['its signal', (_, cancel) => cancel.abort()],
+  ['return', (changes) => changes.return!()],
+])('a watch with a backlog that ends by %s yields only the one event that waits', async (_, end) => {
+  const { kv } = await openStore();
+  const cancel = new AbortController();
+  const changes = kv.watch('item/', { prefix: true, signal: cancel.signal });
+  const reader = await startReader(changes, 100);
+  const program = async () => {
+    void Promise.all(times(10, (i) => kv.put(`item/${i}`, '')));
+    while (reader.events.length < 3) await loop.io();
+    const eventsBefore = reader.events.length;
+    await end(changes, cancel);
+    await kv.close();
+    return reader.events.length - eventsBefore;
+  };
+  expect(await loop.runUntil(program())).toBe(1);
+});
+
+test('a watch keeps up with twelve busy writers', async () => {
+  const { kv } = await openStore();
+  const reader = await startReader(kv.watch('key/', { prefix: true }));
+  expect(await longestLag(kv, [reader], { rounds: 8, workMs: 20 })).toBeLessThanOrEqual(3 * 12);
+});
+
+test('twenty slow watches slow their own writers down, so that no watch falls ever further behind', async () => {
+  const { kv } = await openStore();
+  const readers = [await startReader(kv.watch('key/', { prefix: true }))];
+  for (let i = 0; i < 20; i++) readers.push(await startReader(kv.watch('key/', { prefix: true }), 5));
+  expect(await longestLag(kv, readers, { rounds: 12, workMs: 0 })).toBeLessThanOrEqual(5 * 12);
+});
+
+/** Runs twelve loops that write and work, and returns the most writes by which a reader was behind. */
+async function longestLag(
+  kv: KvClient,
+  readers: readonly { events: readonly WatchEvent[] }[],
+  { rounds, workMs }: { rounds: number; workMs: number },
+): Promise<number> {
+  let written = 0;
+  let lag = 0;
+  const write = async (i: number) => {
+    for (let round = 0; round < rounds; round++) {
+      await kv.put(`key/${i}`, '');
+      written++;
+      lag = Math.max(lag, ...readers.map(({ events }) => written - events.length));
+      loop.work(workMs);
+    }
+  };
+  await loop.runUntil(Promise.all(times(12, write)));
+  return lag;
+}
+
+test('a quick watch does not go at the pace of a slow watch with a backlog', async () => {
+  const { kv } = await openStore();
+  await loop.runUntil(Promise.all(times(100, (i) => kv.put(`document/${i}`, ''))));
+  const quick = await startReader(kv.watch('setting/', { prefix: true }));
+  const cachedAtEachDocument: number[] = [];
+  const index = async () => {
+    let writes: Promise<unknown> | undefined;
+    for await (const { last } of kv.watch('document/', { prefix: true, initial: true })) {
+      writes ??= Promise.all(times(200, (i) => kv.put(`setting/${i}`, '')));
+      cachedAtEachDocument.push(quick.events.length);
+      loop.work(20);
+      if (last) break;
+    }
+    await writes;
+  };
+  await loop.runUntil(index());
+  // The slow watch lets others pass after 25 documents, which are half a second of work.
+  expect(cachedAtEachDocument[60]).toBe(200);
+});
+
+test('a slow or stopped reader in a busy program leaves most of its backlog with the store', async () => {
+  const { kv, backend } = await openStore();
+  const watch = backend.watch.bind(backend);
+  const taken: { events: number }[] = [];
+  backend.watch = async function* (...args) {
+    const counter = { events: 0 };
+    taken.push(counter);
+    for await (const batch of watch(...args)) {
+      counter.events += batch.length;
+      yield batch;
+    }
+  };
+  void kv.watch('blob/', { prefix: true }).next();
+  const slow = await startReader(kv.watch('blob/', { prefix: true }), 60);
+  const keys = times(60, (i) => `blob/${i}`);
+  const value = Buffer.alloc(100_000);
+  void Promise.all(keys.map((key) => kv.put(key, value)));
+  let mostAhead = 0;
+  while (slow.events.length < keys.length) {
+    await loop.runUntil(loop.io());
+    mostAhead = Math.max(mostAhead, taken[1]!.events - slow.events.length);
+  }
+  // A batch has six of these events. A watch holds the batch that is being read, and two more reach its limit of 1 MiB.
+  expect(taken[0]!.events).toBeLessThanOrEqual(18);
+  expect(mostAhead).toBeLessThanOrEqual(18);
+  expect(slow.events.map(({ key }) => key)).toEqual(keys);
+});
+
+test.each<[string, (read: () => Promise<void>) => Promise<void>]>([
+  ['in one callback', (read) => read()],
+  ['each in a callback of its own', (read) => loop.io().then(read)],
+])('many reads that wait for the timers are answered in the order of their calls: %s', async (_, start) => {
+  const { kv } = await openStore();
+  const answered: number[] = [];
+  const read = async (i: number) => {
+    await kv.get('key', { stale: true });
+    answered.push(i);
+    if (i === 0) loop.work(60);
+  };
+  await loop.runUntil(Promise.all(times(200, (i) => start(() => read(i)))));
+  expect(answered).toEqual(times(200, (i) => i));
+});
+
+test.each([
+  { callers: 8, workMs: 0 },
+  { callers: 100, workMs: 0 },
+  { callers: 8, workMs: 100 },
+  { callers: 100, workMs: 100 },
+])('results that arrive together reach the program in one tick, as a batch loader needs: %j', async (program) => {
+  const { kv } = await openStore();
+  let batches = 0;
+  let isCollecting = false;
+  const load = () => {
+    if (isCollecting) return;
+    isCollecting = true;
+    batches++;
+    afterCallback(() => (isCollecting = false));
+  };
+  const serve = async () => {
+    await kv.get('key');
+    loop.work(program.workMs);
+    await Promise.all(times(program.callers, () => kv.get('key', { stale: true }).then(load)));
+  };
+  await loop.runUntil(serve());
+  expect(batches).toBe(1);
+});
+
+test.each([0, 1_000])(
+  'close resolves only after the watches with waiting events have ended: graceMs %i',
+  async (graceMs) => {
+    const { kv } = await openStore();
+    const readers: { hasEnded: boolean }[] = [];
+    for (let i = 0; i < 3; i++) readers.push(await startReader(kv.watch('item/', { prefix: true }), 60));
+    const program = async () => {
+      await Promise.all(times(5, (i) => kv.put(`item/${i}`, '')));
+      loop.work(100);
+      await kv.close({ graceMs });
+      return readers.map(({ hasEnded }) => hasEnded);
+    };
+    expect(await loop.runUntil(program())).toEqual([true, true, true]);
+  },
+);
+
+/** Reads three events of a watch with a backlog, and works on each, so that a fourth would have to wait. */
+async function readThree(changes: AsyncIterator<WatchEvent>): Promise<void> {
+  for (let i = 0; i < 3; i++) {
+    await changes.next();
+    loop.work(60);
+  }
+}
+
+type OpenWatch = (options?: WatchOptions) => AsyncIterableIterator<WatchEvent>;
+
+// A `break` or an error in a loop calls `return`.
+async function leaveByReturn(watch: OpenWatch): Promise<void> {
+  const changes = watch();
+  await readThree(changes);
+  await changes.return!();
+}
+
+test.each<[string, (watch: OpenWatch) => Promise<unknown>]>([
+  ['by return', leaveByReturn],
+  [
+    'by return, under fake timers',
+    (watch) => {
+      jest.useFakeTimers();
+      return leaveByReturn(watch);
+    },
+  ],
+  [
+    'by return, while an event waits',
+    async (watch) => {
+      const changes = watch();
+      await readThree(changes);
+      await Promise.all([changes.next(), changes.return!()]);
+    },
+  ],
+  [
+    'by its signal',
+    async (watch) => {
+      const cancel = new AbortController();
+      const changes = watch({ signal: cancel.signal });
+      await readThree(changes);
+      cancel.abort();
+      expect(await changes.next()).toMatchObject({ done: true });
+    },
+  ],
+  ['within its listing', (watch) => readThree(watch({ fromRevision: undefined, initial: true }))],
+])('a busy script gets its results and can exit after it has left a watch with a backlog: %s', async (_, leave) => {
+  const { kv } = await openStore();
+  const script = async () => {
+    const [fromRevision] = await Promise.all(times(10, (i) => kv.put(`item/${i}`, '')));
+    await leave((options) => kv.watch('item/', { prefix: true, fromRevision, ...options }));
+    await Promise.all(times(3, () => kv.get('item/0').then(() => loop.work(60))));
+    await kv.close();
+  };
+  await loop.runUntil(script());
+  await pause(1);
+  expect(loop.wouldExit).toBe(true);
 });

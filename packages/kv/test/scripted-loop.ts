@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { realTime } from '@synod/kernel/internal/real-time';
 
 type Task = () => void;
-type Timer = { dueAt: number; task: Task };
+type Timer = { dueAt: number; task: Task; hasRef: boolean };
 
 /**
  * Takes the place of the process's clock and event loop for all code that uses `realTime`. It has Node's phases: timers,
@@ -35,7 +35,9 @@ export class ScriptedLoop {
   }
 
   after(ms: number, task: Task) {
-    const timer = { dueAt: this.now + Math.max(1, ms), task, ref: () => timer, unref: () => timer };
+    const setRef = (hasRef: boolean): Timer => Object.assign(timer, { hasRef });
+    const dueAt = this.now + Math.max(1, ms);
+    const timer = { dueAt, task, hasRef: true, ref: () => setRef(true), unref: () => setRef(false) };
     this.#timers.add(timer);
     return timer;
   }
@@ -43,6 +45,11 @@ export class ScriptedLoop {
   /** Resolves in the next IO phase, as when a request arrives. */
   io(): Promise<void> {
     return new Promise((resolve) => this.#io.push(resolve));
+  }
+
+  /** Whether a process would exit now, because it has nothing to run, and no timer that keeps it alive. */
+  get wouldExit(): boolean {
+    return this.#io.length + this.#immediates.length === 0 && ![...this.#timers].some(({ hasRef }) => hasRef);
   }
 
   /** Runs the loop until the promise settles. Rejects after an hour on its clock. */
