@@ -123,7 +123,10 @@ export interface WatchOptions {
    * difference to the current state, and does not fail. Cannot be combined with `fromRevision`. Default false.
    */
   readonly initial?: boolean | undefined;
-  /** Ends the loop over the watch. */
+  /**
+   * Ends the loop over the watch. In a busy program, the watch can still yield one event that had arrived before the
+   * signal fired. If that matters, check `signal.aborted` in the loop.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
