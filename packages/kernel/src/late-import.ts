@@ -4,8 +4,15 @@ import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { SynodError } from './errors.js';
 
-/** Node opens about this many files at once while it imports the largest part, which is the store's server. */
-const mostOpenFiles = 26;
+/**
+ * The free descriptors that the largest parts need, which are the store's server and the shared store. Node opens up to
+ * about 18 of their files at once. That peak varies between runs, and grows with the modules, so every such count
+ * leaves at least a third of its peak as a margin.
+ *
+ * This one must not exceed 32, which is what `ulimit -n 64` leaves to a program in a terminal with ten files of its
+ * own. If a part needs more, import it in steps.
+ */
+const mostOpenFiles = 28;
 
 /**
  * Returns a function that imports `part` through `load`, once. It rejects with `SynodError`: `unavailable` while the

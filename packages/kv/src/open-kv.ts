@@ -25,11 +25,14 @@ import { logRefusals } from './server/refusal-log.js';
 const importClient = lateImport('the remote client', () => import('./client/remote/port-backend.js'), {
   neededFiles: 16,
 });
-const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'), { neededFiles: 20 });
-const importServer = lateImport("the store's server", async () => ({
-  ...(await import('./server/start-node.js')),
-  ...(await import('./server/own-backup.js')),
-}));
+const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'));
+const importServer = lateImport("the store's server", async () => {
+  // A part of the server is imported first, because Node would otherwise open about 27 files at once instead of 16.
+  await import('@synod/server/internal/shared-directory');
+  const { startNode } = await import('./server/start-node.js');
+  const { writeOwnBackup } = await import('./server/own-backup.js');
+  return { startNode, writeOwnBackup };
+});
 
 const checkShared = optionCheck('openKv', 'shared');
 

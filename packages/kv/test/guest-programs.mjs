@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { defineJob, openKv, runOnce } from '@synod/kv';
 
 const [name, directory, given] = process.argv.slice(2);
-const { addresses, kind } = JSON.parse(given);
+const { addresses, kind, options, backsUp } = JSON.parse(given);
 const dataDirectory = join(directory, 'data');
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const open = (options) => openKv({ logger, ...options });
@@ -95,6 +95,15 @@ const programs = {
     }
     for (const descriptor of held) fs.closeSync(descriptor);
     await Promise.all(stores.map((kv) => kv.close()));
+  },
+
+  /** The test runs this under a low limit. The store of a worker or of a remote client is served by the test. */
+  async 'ten-own-files'() {
+    for (let i = 0; i < 10; i++) fs.openSync('/dev/null');
+    const kv = await open(options);
+    await kv.put('key', 'value');
+    if (backsUp) await kv.backup(join(directory, 'backup'));
+    await kv.close();
   },
 
   async 'backup-without-descriptors'() {

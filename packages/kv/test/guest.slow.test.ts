@@ -6,16 +6,26 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
+import { openKv } from '../src/index.js';
 
 const programs = fileURLToPath(new URL('./guest-programs.mjs', import.meta.url));
 const timeoutMs = 60_000;
 jest.setTimeout(timeoutMs);
 
-/** Runs a program with at most 256 open files, and returns what it has printed. */
-async function run(name: string, kind?: string): Promise<string> {
+/** Runs a program with at most `mostFiles` open files, and returns what it has printed. */
+async function run(name: string, kind?: string, more: object = {}, mostFiles = 256): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-guest-'));
-  const options = JSON.stringify({ kind, addresses: await freeAddresses(3) });
-  const args = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, programs, name, directory, options];
+  const options = JSON.stringify({ kind, addresses: await freeAddresses(3), ...more });
+  const args = [
+    '-c',
+    `ulimit -n ${mostFiles} && exec "$@"`,
+    'sh',
+    process.execPath,
+    programs,
+    name,
+    directory,
+    options,
+  ];
   try {
     const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
     return stdout.trim();
@@ -36,6 +46,33 @@ test.each(['remote', 'memory', 'disk', 'disk after memory', 'owner'])(
   'an open that lacks descriptors says so, and succeeds once there are enough: %s',
   async (kind) => {
     expect(await run('few-descriptors', kind)).toBe('done');
+  },
+);
+
+test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'cluster'])(
+  'a store opens under `ulimit -n 64` in a program with ten files of its own: %s',
+  async (kind) => {
+    const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-guest-'));
+    const [address] = await freeAddresses(1);
+    const options = {
+      memory: { memory: true },
+      disk: { dataDirectory },
+      'disk threads': { dataDirectory, diskIo: 'async' },
+      owner: { dataDirectory, shared: true },
+      worker: { dataDirectory, shared: true },
+      remote: { endpoints: address },
+      cluster: { dataDirectory, cluster: 'test', servers: [{ id: 'S1', address }], id: 'S1' },
+    }[kind];
+    const needsServer = kind === 'worker' || kind === 'remote';
+    const server = needsServer ? await openKv({ dataDirectory, shared: true, client: address }) : undefined;
+    // An owner's backup needs gRPC and the HTTP gateway, for which this limit leaves no room.
+    const backsUp = kind !== 'owner';
+    try {
+      expect(await run('ten-own-files', kind, { options, backsUp }, 64)).toBe('done');
+    } finally {
+      await server?.close();
+      rmSync(dataDirectory, { recursive: true });
+    }
   },
 );
 

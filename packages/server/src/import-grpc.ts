@@ -5,5 +5,5 @@ export type GrpcModules = typeof grpcModules;
 
 /** A store without a port does not load gRPC. */
 export const importGrpc: () => Promise<GrpcModules> = lateImport('gRPC', () => import('./grpc-modules.js'), {
-  neededFiles: 16,
+  neededFiles: 20,
 });

@@ -36,7 +36,7 @@ function howToGetLevelForMusl(): string {
   );
 }
 
-/** An addon's files are loaded one after another. */
+/** An addon's files are loaded one after another, so more of them need no more descriptors. */
 const neededFiles = 2;
 
 let level: Promise<typeof ClassicLevel> | undefined;

@@ -56,7 +56,7 @@ import { Watches } from './watches.js';
 const closeMs = 3_000;
 const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke', 'lockJoin', 'lockLeave'];
 
-const importSaveBackup = lateImport('the code for backups', () => import('./save-backup.js'), { neededFiles: 8 });
+const importSaveBackup = lateImport('the code for backups', () => import('./save-backup.js'), { neededFiles: 14 });
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: Target } = pb;
 const sortTargets = {
