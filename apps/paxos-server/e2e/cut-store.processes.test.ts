@@ -21,7 +21,7 @@ test('a journal cut inside acknowledged data is noticed by peers: the server ref
     const cut = workspace.spawn('S3');
     expect([attempt, await cut.exit]).toEqual([attempt, { code: 4, signal: null }]);
     expect(cut.stderr.replace(workspace.directory, '…')).toMatch(
-      /^synod-paxos-server: the store in …\/data\/S3\/store was cut short: S[12] remembers write \d+ of S3, whose disk has lost those after \d+\. Replace the server: start it with an empty data directory .*\n$/,
+      /^synod-paxos-server: the store in …\/data\/S3\/store was cut short: S[12] remembers write \d+ of S3, whose disk has lost those after \d+\. Replace the server: start it with an empty data directory .*reports a fork, replace no server.*\n$/,
     );
   }
   expect(brief(await workspace.transfer('S2', 'S1', 170n, { id: 'after' }))).toBe('after pending 0');

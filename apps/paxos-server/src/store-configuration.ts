@@ -16,6 +16,7 @@ export function storeConfiguration(cluster: Cluster): StoreConfiguration {
     whenDamaged:
       'Replace the server: start it with an empty data directory and --replacement, then run `synod cluster replace`. ' +
       'Keep this directory until then. ' +
+      'But if another server reports a fork, replace no server, and see docs/operating/troubleshooting.md#a-fork. ' +
       'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
   };
 }

@@ -1,5 +1,5 @@
 import { createHook } from 'node:async_hooks';
-import { readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { content, put, TemporaryStore } from '../test/temporary-store.js';
@@ -61,6 +61,14 @@ describe.each([...diskIoModes, 'pool'] as const)('with its writes on %s', (where
     await put(storage, { first: 'value' });
     await writeFile(join(directory, 'CURRENT'), 'MANIFEST-999999\n');
     await expect(put(storage, { second: 'value' })).rejects.toMatchObject(byOtherOwner);
+  });
+
+  test('an owner names a copy over its store as a possible cause', async () => {
+    await (await open()).close();
+    const older = await readFile(join(directory, 'CURRENT'));
+    const storage = await open();
+    await writeFile(join(directory, 'CURRENT'), older);
+    await expect(put(storage, { key: 'value' })).rejects.toThrow('copied over the running store');
   });
 
   test('an idle owner does not overwrite the journal of the next one', async () => {

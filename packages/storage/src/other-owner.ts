@@ -22,7 +22,10 @@ export const openedElsewhere = 'another process has opened the store, although i
 export const sharedMountAdvice =
   'File locks are not reliable on NFS, SMB or a folder that is shared with a virtual machine. Keep the data directory on ' +
   'a local disk or volume of one host';
-export const otherOwnerProblem: string = `${openedElsewhere}. ${sharedMountAdvice}, and then restart this process`;
+/** A copy of an older store over this one also makes `CURRENT` name another manifest. */
+const copyAdvice =
+  'If files were instead copied over the running store, treat it as damaged (docs/operating/replacing.md#a-damaged-store)';
+export const otherOwnerProblem: string = `${openedElsewhere}. ${sharedMountAdvice}, and then restart this process. ${copyAdvice}`;
 
 /** Whether `CURRENT` names another manifest. A file that cannot be read, or that names none, proves nothing. */
 export function namesAnotherNow({ path, name }: OwnManifest): boolean {

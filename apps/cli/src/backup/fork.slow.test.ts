@@ -50,7 +50,10 @@ test('after a fork, recover names the sides, and makes a serving cluster from ei
   const returning = open('S1').catch(() => undefined);
   await until(() => end, 'S2 has stopped');
   await Promise.allSettled([...stores, await returning].map(async (store) => store?.close()));
-  await expect(open('S2')).rejects.toMatchObject({ code: 'disk_cut' });
+  await expect(open('S2')).rejects.toMatchObject({
+    code: 'disk_cut',
+    message: expect.stringContaining('if another server reports a fork, replace no server'),
+  });
 
   const refusal = await recover(ids, 'both', '--yes');
   const sides = [...refusal.stderr.matchAll(/side \d is ([^;]*)/g)].map(([, names]) => names!.match(/S\d(?= \()/g)!);

@@ -36,6 +36,16 @@ test('a watch warns after ten seconds, and names the failure before its timeouts
   expect(warnings).toEqual(['the watch of "a" cannot reach its register, and keeps trying: HTTP status code 404']);
 });
 
+test('a watch names the missing majority rather than a dead replica that it tries later', () => {
+  const { warnings, warner, failAt } = setUp();
+  const watch = warner.observerOf('a');
+  const deadPort = new SynodError('unavailable', 'S2 cannot be reached');
+  failAt(watch, [0], deadPort);
+  failAt(watch, [5], new SynodError('no_quorum', 'no majority answered'));
+  failAt(watch, [10], deadPort);
+  expect(warnings).toEqual(['the watch of "a" cannot reach its register, and keeps trying: no majority answered']);
+});
+
 test('the watches of one client warn once a minute in all', () => {
   const { warnings, warner, failAt } = setUp();
   const watches = [warner.observerOf('a'), warner.observerOf('b')];

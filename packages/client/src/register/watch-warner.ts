@@ -11,7 +11,7 @@ const leastFailures = 3;
 interface Outage {
   readonly since: number;
   failures: number;
-  /** The last failure other than a timeout, or else the first timeout. Undefined if the replicas were only silent. */
+  /** The failure that the warning names (see `explainsBetter`). Undefined if the replicas were only silent. */
   cause: SynodError | undefined;
 }
 
@@ -32,7 +32,7 @@ export class WatchWarner {
       failed: (error) => {
         outage ??= { since: this.#now(), failures: 0, cause: undefined };
         outage.failures++;
-        if (error && (!outage.cause || !isTimeout(error))) outage.cause = error;
+        if (error && explainsBetter(error, outage.cause)) outage.cause = error;
         this.#warnIfDue(key, outage);
       },
     };
@@ -47,6 +47,17 @@ export class WatchWarner {
     const message = `the watch of ${JSON.stringify(key)} cannot reach its register, and keeps trying: ${reason}`;
     process.emitWarning(message, { code: 'SYNOD_REGISTER_UNREACHABLE' });
   }
+}
+
+/**
+ * Whether a new failure explains an outage better than the known cause. A later failure does, with two exceptions. A
+ * timeout explains nothing. And if S1 has reported that the majority is missing, that S2 is unreachable is only a part of it.
+ */
+function explainsBetter(error: SynodError, known: SynodError | undefined): boolean {
+  if (!known) return true;
+  if (isTimeout(error)) return false;
+  const hidesNoQuorum = known.code === 'no_quorum' && error.code === 'unavailable';
+  return !hidesNoQuorum;
 }
 
 export interface WatchObserver {

@@ -180,7 +180,9 @@ function whenDamagedInCluster(isInstance: boolean): string {
     ? 'Start the instance with an empty data directory.'
     : 'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory.';
   const recover = 'If a majority of the disks is lost, use `synod recover` or `synod restore`.';
-  return `${start} Keep this one until the server is back. ${recover}`;
+  const fork =
+    'But if another server reports a fork, replace no server, and see docs/operating/troubleshooting.md#a-fork.';
+  return `${start} Keep this one until the server is back. ${fork} ${recover}`;
 }
 
 function link(config: Config, members: Instruments['members'], isInstance: boolean): void {

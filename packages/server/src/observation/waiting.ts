@@ -53,7 +53,8 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   const subject = isFirstStart ? 'the first start of a cluster' : 'a new disk';
   const start = `start ${names} with the same configuration, or if that is done, check the address and the network`;
   const mayLackBackup = isFirstStart && isRestored(claims);
-  const step = mayLackBackup ? `restore the same backup for ${names} unless that is done, and ${start}` : start;
+  const restore = `restore the same backup for ${names} unless that is done, and ${start}`;
+  const step = mayLackBackup ? `${unlessRestoredAlone(self, claims)}${restore}` : start;
   return `${self} is waiting for ${names}, because ${subject} needs more than a majority: ${step}${hint}`;
 }
 
@@ -70,6 +71,16 @@ function initialMembersThatJoin(claims: Wait['claims']): NodeId[] {
 
 function isRestored(claims: Wait['claims']): boolean {
   return [...claims.values()].some(({ generation }) => generation !== undefined);
+}
+
+/**
+ * The words before the advice to restore the peers. If only S3 was restored, by mistake, while S1 and S2 go on serving,
+ * that advice would destroy their newer writes. S3 cannot tell this from a restore that has not reached them yet.
+ */
+function unlessRestoredAlone(self: NodeId, claims: Wait['claims']): string {
+  if (claims.get(self)?.generation === undefined) return '';
+  const step = `treat the disk of ${self} as lost (docs/operating/replacing.md#a-lost-disk)`;
+  return `if the cluster still serves without ${self} and should keep its data, restore no other server, and ${step}. Otherwise `;
 }
 
 function blockedFirstStart(blockers: readonly NodeId[], claims: Wait['claims']): string {

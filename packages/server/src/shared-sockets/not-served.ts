@@ -44,7 +44,7 @@ async function obstacleToStart(path: string, lastRun: LastRun): Promise<string |
   const advice = 'Remove that cause; the processes that share the store then take it up again';
   if (lastRun.kind === 'failed') {
     if (lastRun.message.includes(openedElsewhere))
-      return `its owner has stopped, because another host has opened the store. ${otherHostAdvice}`;
+      return `its owner has stopped, because another host has opened the store, or files were copied over it. ${otherHostAdvice}`;
     return `its server has failed, and server.log says ${JSON.stringify(lastRun.message)}. ${advice}`;
   }
   // The log shows no failure, but a full disk may have kept the failure from being logged.
