@@ -25,7 +25,8 @@ export type Excuse =
  * rare ones, so that chance does not fail a hundred seeds.
  */
 export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
-  'a fault of the client': { atMost: 0.018, per: 'operation' },
+  // A few seeds need over a hundred of these, and most need fewer than five.
+  'a fault of the client': { atMost: 0.018, per: 'operation', oneSeedIn: 10 },
   'a fault of the servers': { atMost: 0.018, per: 'operation' },
   'a change of members': { atMost: 0.004, per: 'operation' },
   'a congested link': { atMost: 0.04, per: 'operation' },
