@@ -99,3 +99,14 @@ test('lists the entries after one sequence', () => {
     [],
   ]);
 });
+
+test('a page ends before entries that were appended together, or holds them all, and cuts later ones exactly', () => {
+  const { log, effects } = filled(1);
+  log.appendTogether(['a', 'b', 'c'], effects, 2);
+  for (const value of ['d', 'e']) log.append(value, effects, 3);
+  const lengthWithin = (gatherEntries: number) => log.page({ gatherEntries, messageBytes: 1000 }).log.length;
+  expect([1, 2, 3, 4, 5, 6].map(lengthWithin)).toEqual([1, 1, 1, 4, 5, 6]);
+  log.remove([entry(1)], effects);
+  expect([1, 2, 3, 4].map(lengthWithin)).toEqual([3, 3, 3, 4]);
+  expect(log.page({ gatherEntries: 9, messageBytes: 1 })).toMatchObject({ log: { length: 3 }, more: true });
+});
