@@ -849,6 +849,47 @@ const directed = [
   },
 ];
 
+const oneBlock = { rule: 'a group lies in one block', file: '../paxos/src/log/local-log.ts' };
+const cutPromise = {
+  ...oneBlock,
+  find: 'firstLeftOut <= this.#lastTied',
+  replace: 'firstLeftOut > this.#last + this.#lastTied + 1',
+};
+
+/** The rules of `src/groups.ts`. The transport has the mutant of the sixth. */
+const ofGroups = [
+  {
+    name: 'a group of which only the first amount is checked',
+    rule: 'a group is executed in one step',
+    file: 'src/state/ledger-state.ts',
+    find: '>= totalOf(asked);',
+    replace: '>= totalOf({ transfer: asked.transfer });',
+  },
+  {
+    name: 'a waiting group that holds only its first id',
+    rule: 'a group has one decision',
+    file: 'src/state/waiting.ts',
+    find: 'this.#groups.set(transferKey(other), item);',
+    replace: 'this.#groups.delete(transferKey(other));',
+  },
+  { ...cutPromise, name: 'a promise that ends inside a group' },
+  { ...oneBlock, name: 'ties that a restart forgets', find: '      this.#lastTied = sequence;\n', replace: '' },
+  {
+    ...oneBlock,
+    name: 'a group that a full record parts',
+    file: '../paxos/src/log/stored-log.ts',
+    find: '(!isTied && isFullBefore(sequence, run))',
+    replace: '(isTied && isFullBefore(sequence, run))',
+  },
+  {
+    name: 'a repeat that omits the fee, and succeeds',
+    rule: 'the ids of a group are all new, or repeat it whole',
+    file: 'src/groups.ts',
+    find: 'outcome.reason === groupMark(i, parts.length);',
+    replace: "outcome.reason !== '';",
+  },
+].map((mutant) => ({ ...mutant, killedBy: { file: simulation, test: '3 servers' } }));
+
 /** The mistakes of the bank's Paxos, with their paths as seen from this package. */
 const inPaxos = ofPaxos.map((mutant) => ({ ...mutant, file: `../paxos/${mutant.file}` }));
 
@@ -861,6 +902,12 @@ function byEveryOrder(list, name, test) {
 
 export const mutants = [
   ...directed,
+  ...ofGroups,
+  {
+    ...cutPromise,
+    name: 'a promise that ends inside a group, beside an operator',
+    killedBy: { file: lifecycle, test: 'whatever the operator starts' },
+  },
   byEveryOrder(directed, 'money that is credited and not taken', 'a crash among two rivals'),
   byEveryOrder(inPaxos, 'a promise that is never durable', 'a crash among two rivals'),
   byEveryOrder(inPaxos, 'an accepted value lost in a crash', 'a crash among two rivals'),

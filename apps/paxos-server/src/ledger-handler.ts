@@ -11,7 +11,10 @@ export class LedgerHandler extends RequestGate<LedgerProtocol> implements Ledger
     super.invoke(command, (result) => {
       if (result.type === 'outcome') {
         const { id, status } = result.outcome;
-        this.instruments.metrics.decided(id, status, cachedNow() - arrived);
+        const { metrics } = this.instruments;
+        const ms = cachedNow() - arrived;
+        metrics.decided(id, status, ms);
+        for (const part of command.others ?? []) metrics.decided(part.id, status, ms);
       }
       done(result);
     });

@@ -7,6 +7,7 @@ import {
   type OutcomeRecord,
   type PendingRecord,
 } from '@synod/ledger';
+import { shownReason } from '@synod/ledger/internal/groups';
 import { indexKeys } from '@synod/ledger/internal/statement-index';
 import { showBallot } from '@synod/paxos';
 import type { EventLog } from '@synod/server';
@@ -72,7 +73,7 @@ export class DecisionEvents {
     const level = status === 'local' ? this.#events.wantsDebug && 'debug' : this.#decisions.count();
     if (!level) return;
     const { id, from, to, amount } = decision.transfer;
-    const reason = decision.kind === 'outcome' ? decision.reason : '';
+    const reason = decision.kind === 'outcome' ? shownReason(decision) : '';
     const message = `${showTransfer(decision.transfer)} ${status}${reason && `: ${reason}`}`;
     this.#events.add(level, 'transfer-decided', message, { id, from, to, amount: String(amount), status, reason });
   }

@@ -197,6 +197,11 @@ describe('decisions', () => {
     ]);
   });
 
+  test('show a part of a group as an ordinary transfer, without its mark', () => {
+    new DecisionEvents(events).released(persisting(outcome(1, 'consensus', 'part 1 of 2 of a group')));
+    expect(events.last(1)).toMatchObject([{ message: 'S1 → S2: 5 consensus', fields: { reason: '' } }]);
+  });
+
   test('an old block that is filled in is no news', () => {
     new DecisionEvents(events).released(persisting({ kind: 'block', block: block(ballot) }));
     expect(logged()).toEqual([]);

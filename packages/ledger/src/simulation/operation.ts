@@ -14,6 +14,8 @@ export type LedgerOperation =
       readonly memo?: string;
       /** @internal This many large transfers between the same accounts are sent just before this one. */
       readonly bulk?: number;
+      /** @internal Makes this transfer the first part of a group. */
+      readonly others?: readonly { readonly id: string; readonly to: AccountId; readonly amount: number }[];
     }
   /** A client asks `server` to open an account, and then the other servers until it has an answer. */
   | { readonly type: 'open'; readonly account: AccountId; readonly home: NodeId; readonly server: NodeId }

@@ -11,6 +11,7 @@ import type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, LedgerSt
 import type { AccountId, LoggedTransfer } from '../transfer.js';
 import { asEarlierRelease } from './earlier-release.js';
 import { FailureCauses } from './failure-causes.js';
+import { WholeGroups } from './simulated-groups.js';
 import { WallClocks } from './wall-clocks.js';
 
 type Result<T extends LedgerResult['type']> = Extract<LedgerResult, { type: T }>;
@@ -59,6 +60,8 @@ export class SimulatedBank {
    * that. A server's transfers are removed when it is replaced.
    */
   readonly payments = new Map<string, Payment>();
+  /** @internal */
+  readonly groups = new WholeGroups();
   readonly disturbances = new Disturbances();
   readonly causes = new FailureCauses(this);
   /** How often each node has started. */
@@ -130,6 +133,7 @@ export class SimulatedBank {
         stepped: (_input, { persist, send }) => {
           for (const { message } of send) if (message.type === 'prepare') this.clocks.prepared(message.ballot);
           if (this.#hasLostDisk(node)) return;
+          this.groups.stepped(node, { persist });
           for (const { value } of persist) {
             if (value?.kind === 'block') this.#committed(node, value.block);
             else if (value?.kind === 'head') this.audit.stands(this.#nameOf(node), value.height, value.hash);

@@ -1,0 +1,1 @@
+export { maxGroupLength, shownReason } from '../groups.js';
