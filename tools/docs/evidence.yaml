@@ -341,7 +341,7 @@
       name: 'waits for a block that a peer has committed'
     - file: packages/ledger/src/majority-reads.test.ts
       name: 'finishes a block that a peer has only accepted'
-    - file: apps/cli/src/commands/account.slow.test.ts
+    - file: apps/cli/src/commands/ledger/account.slow.test.ts
       name: 'its period becomes final with a later block'
 - guarantee: 'Empty ledger disks.'
   tests:

@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 export { figuresOf, measure, onStage } from '@synod/lab/internal/bench';
-export { planOfArguments } from './commands/bench-options.js';
+export { planOfArguments } from './commands/lab/bench-options.js';

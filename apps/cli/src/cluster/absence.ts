@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import type { NodeId } from '@synod/kernel';
 import { evidenceIn, type PeerEvidence } from '@synod/transport/internal/peer-evidence';
-import type { ServerStatus } from '../commands/answers/status-answer.js';
+import type { ServerStatus } from '../commands/operate/status-answer.js';
 
 /** The outcome of a plain TCP connection. gRPC reports all of these alike. */
 export type PortState = 'refused' | 'open' | 'silent' | 'unknown name';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
 import type { NewMember, ReplicaConnection } from '@synod/transport/client';
-import type { AddAnswer } from '../commands/answers/member-answers.js';
+import type { AddAnswer } from '../commands/operate/member-answers.js';
 import { findClusters, onlyCluster } from './remote-cluster/find-clusters.js';
 import { RemoteReplicas, type Responder } from './remote-cluster/remote-replicas.js';
 

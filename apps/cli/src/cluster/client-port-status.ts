@@ -4,7 +4,7 @@ import { openKv, type RemoteOptions } from '@synod/kv';
 import { unfinishedKey } from '@synod/kv/internal/import';
 import { alone } from '@synod/server/internal/alone';
 import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
-import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
+import type { ClusterStatus, ServerStatus } from '../commands/operate/status-answer.js';
 import { storeUser } from '../commands/etcd-user.js';
 import { writeErr } from '../commands/write-out.js';
 import { clusterStatus, healthOf } from './cluster-status.js';

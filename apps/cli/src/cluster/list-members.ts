@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import { olderBuild } from '@synod/kernel/internal/build-info';
 import type { ServerAddress } from '@synod/transport/client';
-import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
+import type { FixedMember, MemberList } from '../commands/operate/member-answers.js';
 import {
   describe,
   findClusters,

@@ -2,7 +2,7 @@
 // will wait for ever. Only somebody who asks all of them can.
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { RegisterConnection } from '@synod/transport/client';
-import type { ServerStatus } from '../commands/answers/status-answer.js';
+import type { ServerStatus } from '../commands/operate/status-answer.js';
 
 interface EmptyServer {
   readonly id: NodeId;

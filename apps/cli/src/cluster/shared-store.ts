@@ -4,7 +4,7 @@ import { SynodError } from '@synod/kernel';
 import { attachShared, type AttachedStore } from '@synod/kv/internal/attach';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { alone } from '@synod/server/internal/alone';
-import type { ClusterStatus } from '../commands/answers/status-answer.js';
+import type { ClusterStatus } from '../commands/operate/status-answer.js';
 import { statusFrom } from './client-port-status.js';
 import { clusterStatus } from './cluster-status.js';
 import { findClusters, onlyCluster } from './remote-cluster/find-clusters.js';

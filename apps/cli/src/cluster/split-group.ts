@@ -3,7 +3,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import { groupsAmong, type Group } from '@synod/register/internal/layouts';
 import { RegisterConnection } from '@synod/transport/client';
 import { areOfOtherHistories } from '@synod/transport/internal/other-history';
-import type { ServerStatus } from '../commands/answers/status-answer.js';
+import type { ServerStatus } from '../commands/operate/status-answer.js';
 
 /** A server that has reported a cluster id. */
 interface ServerWithId {

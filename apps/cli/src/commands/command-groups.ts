@@ -15,7 +15,7 @@ export interface CommandGroup {
 export const commandGroups: readonly CommandGroup[] = [
   {
     heading: 'Try it:',
-    load: async () => (await import('./up.js')).addUp,
+    load: async () => (await import('./run/up.js')).addUp,
     commands: [
       {
         name: 'up',
@@ -26,14 +26,14 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Try it:',
-    load: async () => (await import('./run.js')).addRun,
+    load: async () => (await import('./run/run.js')).addRun,
     commands: [
       { name: 'run', usage: '[options] [file]', description: 'play all sets of a transaction file non-interactively' },
     ],
   },
   {
     heading: 'Try it:',
-    load: async () => (await import('./playground.js')).addPlayground,
+    load: async () => (await import('./run/playground.js')).addPlayground,
     commands: [
       {
         name: 'playground',
@@ -44,12 +44,12 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Use a cluster:',
-    load: async () => (await import('./kv.js')).addKv,
+    load: async () => (await import('./kv/kv.js')).addKv,
     commands: [{ name: 'kv', usage: '', description: 'work with a key-value store' }],
   },
   {
     heading: 'Use a cluster:',
-    load: async () => (await import('./account.js')).addAccount,
+    load: async () => (await import('./ledger/account.js')).addAccount,
     commands: [
       { name: 'account', usage: '', description: 'open and read accounts, and withdraw pending transfers' },
       {
@@ -61,12 +61,12 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Use a cluster:',
-    load: async () => (await import('./token.js')).addToken,
+    load: async () => (await import('./registers/token.js')).addToken,
     commands: [{ name: 'token', usage: '', description: 'create, drop, write, read or list tokens' }],
   },
   {
     heading: 'Use a cluster:',
-    load: async () => (await import('./register.js')).addRegister,
+    load: async () => (await import('./registers/register.js')).addRegister,
     commands: [
       { name: 'get', usage: '[options] <key>', description: 'read a register' },
       { name: 'put', usage: '[options] <key> [value]', description: 'write a register' },
@@ -75,7 +75,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Use a cluster:',
-    load: async () => (await import('./watch.js')).addWatch,
+    load: async () => (await import('./registers/watch.js')).addWatch,
     commands: [
       {
         name: 'watch',
@@ -86,7 +86,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Operate a cluster:',
-    load: async () => (await import('./certs.js')).addCerts,
+    load: async () => (await import('./operate/certs.js')).addCerts,
     commands: [
       {
         name: 'init',
@@ -102,12 +102,12 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Operate a cluster:',
-    load: async () => (await import('./status.js')).addStatus,
+    load: async () => (await import('./operate/status.js')).addStatus,
     commands: [{ name: 'status', usage: '[options]', description: 'show the health of a running cluster' }],
   },
   {
     heading: 'Operate a cluster:',
-    load: async () => (await import('./tui.js')).addTui,
+    load: async () => (await import('./run/tui.js')).addTui,
     commands: [
       {
         name: 'tui',
@@ -118,12 +118,12 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Operate a cluster:',
-    load: async () => (await import('./cluster.js')).addCluster,
+    load: async () => (await import('./operate/cluster.js')).addCluster,
     commands: [{ name: 'cluster', usage: '', description: 'manage cluster membership' }],
   },
   {
     heading: 'Operate a cluster:',
-    load: async () => (await import('./backup.js')).addBackup,
+    load: async () => (await import('./operate/backup.js')).addBackup,
     commands: [
       {
         name: 'backup',
@@ -149,7 +149,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./simulate.js')).addSimulate,
+    load: async () => (await import('./lab/simulate.js')).addSimulate,
     commands: [
       {
         name: 'simulate',
@@ -160,14 +160,14 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./replay.js')).addReplay,
+    load: async () => (await import('./lab/replay.js')).addReplay,
     commands: [
       { name: 'replay', usage: '[options] <trace>', description: 'replay a simulation schedule deterministically' },
     ],
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./torture.js')).addTorture,
+    load: async () => (await import('./lab/torture.js')).addTorture,
     commands: [
       {
         name: 'torture',
@@ -178,7 +178,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./record.js')).addRecord,
+    load: async () => (await import('./lab/record.js')).addRecord,
     commands: [
       {
         name: 'record',
@@ -190,7 +190,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./check.js')).addCheck,
+    load: async () => (await import('./lab/check.js')).addCheck,
     commands: [
       {
         name: 'check',
@@ -201,7 +201,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./silence.js')).addSilence,
+    load: async () => (await import('./registers/silence.js')).addSilence,
     commands: [
       {
         name: 'silence',
@@ -214,7 +214,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   {
     heading: 'Test:',
-    load: async () => (await import('./bench.js')).addBench,
+    load: async () => (await import('./lab/bench.js')).addBench,
     commands: [
       {
         name: 'bench',

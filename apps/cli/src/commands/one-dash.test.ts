@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Command } from 'commander';
-import { addToken } from './token.js';
+import { addToken } from './registers/token.js';
 import { usualArguments } from './one-dash.js';
 
 const program = new Command('synod');

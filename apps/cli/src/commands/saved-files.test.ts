@@ -7,8 +7,8 @@ import { afterAll, expect, test } from '@jest/globals';
 import { loadCluster } from '@synod/cluster';
 import { readDump } from '@synod/lab/internal/audit';
 import { judge } from '@synod/lab/internal/check';
-import { readTransactions } from './transaction-source.js';
-import { pipedText } from './up.js';
+import { readTransactions } from './run/transaction-source.js';
+import { pipedText } from './run/up.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-saved-'));
 afterAll(() => rmSync(folder, { recursive: true }));

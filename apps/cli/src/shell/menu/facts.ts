@@ -3,7 +3,7 @@ import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { AccountId, HeightRange, LedgerBlock, LoggedTransfer, Transfer } from '@synod/ledger';
 import type { SilenceReport } from '@synod/transport/client';
 import type { ServerState } from '@synod/lab';
-import type { ChangeAnswer, TokenAnswer } from '../../commands/answers/token-answers.js';
+import type { ChangeAnswer, TokenAnswer } from '../../commands/registers/token-answers.js';
 import type { Money } from '../play/money.js';
 import type { TransferRow } from '../play/played-transfer.js';
 import type { SetResult } from '../play/run-result.js';

@@ -4,7 +4,7 @@ import type { Domain } from '@synod/tokens/vocabulary';
 import type { RegisterCluster } from '@synod/lab';
 import { naming } from '@synod/lab/internal/cluster';
 import { shownName } from '@synod/lab/internal/text';
-import { tokenAnswer } from '../../commands/answers/token-answers.js';
+import { tokenAnswer } from '../../commands/registers/token-answers.js';
 import { awaitSearch, reading, readingAt, writing, type SearchingRequest } from '../../commands/token-search.js';
 import type { RegisterReport, TokenRead } from '@synod/transport/client';
 import { RegisterView } from '../../cluster/register-view.js';

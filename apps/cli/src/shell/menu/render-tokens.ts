@@ -1,7 +1,7 @@
 import { quorumSize } from '@synod/kernel';
 import type { SilenceReport } from '@synod/transport/client';
 import { table, shownName, shownTag } from '@synod/lab/internal/text';
-import { renderContent } from '../../commands/answers/token-answers.js';
+import { renderContent } from '../../commands/registers/token-answers.js';
 import type { HeldToken, ReplicaFacts, TokenFacts } from './facts.js';
 import { mark } from './mark.js';
 

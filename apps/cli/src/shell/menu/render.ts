@@ -2,7 +2,7 @@ import { showTransfer, type LedgerBlock, type Transfer } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
 import { counted } from '@synod/kernel/internal/narrator';
-import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
+import { renderCreated, renderDropped, renderToken } from '../../commands/registers/token-answers.js';
 import { sum, type Money } from '../play/money.js';
 import type { TransferRow } from '../play/played-transfer.js';
 import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts, TransferFacts } from './facts.js';

@@ -9,7 +9,7 @@ import { KeyMirror, wholeValue } from '../../cluster/key-mirror.js';
 import type { RemoteKvServers, ServersOverview } from '../../cluster/remote-cluster/remote-kv-servers.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
 import { serversOf, type Servers } from '../../cluster/shared-store.js';
-import { renderChanges } from '../../commands/answers/member-answers.js';
+import { renderChanges } from '../../commands/operate/member-answers.js';
 import { notifyLauncher } from '../launch/launched.js';
 import type { Screen } from '../screen.js';
 

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import { runReplicaTui, type ReplicaOverview, type ReplicaUpdate } from '@synod/tui';
 import type { FoundCluster } from '../../cluster/remote-cluster/find-clusters.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
-import { renderChanges, renderMembers } from '../../commands/answers/member-answers.js';
+import { renderChanges, renderMembers } from '../../commands/operate/member-answers.js';
 import { writeOut } from '../../commands/write-out.js';
 import { notifyLauncher } from '../launch/launched.js';
 
