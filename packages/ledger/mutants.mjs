@@ -432,15 +432,15 @@ const directed = [
     name: 'check and append apart, so that another is decided between',
     rule: 'check and append are one step; appended but not yet durable entries included',
     file: 'src/state/ledger-state.ts',
-    find: '    this.accounts.reserve(transfer);\n    const',
-    replace: '    setImmediate(() => this.accounts.reserve(transfer));\n    const',
+    find: '    this.accounts.reserve(transfer);\n    return',
+    replace: '    setImmediate(() => this.accounts.reserve(transfer));\n    return',
     killedBy: { file: deciding, test: 'check and append are one step' },
   },
   {
     name: 'money that is free until the entry is durable',
     rule: 'entries appended but not yet durable included (1,780 of 2,500)',
     file: 'src/state/ledger-state.ts',
-    find: '    this.accounts.reserve(transfer);\n    const { sequence } = this.#consensus.append(transfer, effects);',
+    find: '    this.accounts.reserve(transfer);\n    return',
     replace: `    const { sequence } = this.#consensus.append(transfer, effects);
     setTimeout(() => this.accounts.reserve(transfer), 5);`,
     killedBy: { file: deciding, test: 'check and append are one step' },
@@ -457,9 +457,9 @@ const directed = [
     name: 'a receiver credited before the block commits',
     rule: "the receiver is credited when the transfer's block commits, not before",
     file: 'src/state/ledger-state.ts',
-    find: '    this.accounts.reserve(transfer);\n    const',
+    find: '    this.accounts.reserve(transfer);\n    return',
     replace:
-      '    this.accounts.reserve(transfer);\n    this.accounts.reserve({ ...transfer, from: transfer.to, amount: -transfer.amount });\n    const',
+      '    this.accounts.reserve(transfer);\n    this.accounts.reserve({ ...transfer, from: transfer.to, amount: -transfer.amount });\n    return',
     killedBy: { file: deciding, test: 'the receiver is credited when the block commits' },
   },
   {
@@ -474,8 +474,8 @@ const directed = [
     name: 'a transfer that overtakes one of its account that waits',
     rule: 'transfers of one account are decided in arrival order, one at a time',
     file: 'src/transfer-requests.ts',
-    find: 'if (!isBehindOthers && state.canExecute(transfer)) {',
-    replace: 'if (state.canExecute(transfer)) {',
+    find: 'if (!isBehindOthers && state.canExecute(command)) {',
+    replace: 'if (state.canExecute(command)) {',
     killedBy: { file: deciding, test: 'a transfer behind one that waits is not overtaken' },
   },
   {
@@ -594,8 +594,8 @@ const directed = [
     name: 'a covered transfer that overtakes the head of its queue',
     rule: 'first in first out per account',
     file: 'src/state/ledger-state.ts',
-    find: 'return this.queues.lengthOf(transfer.from) === 0 && this.accounts.covers(transfer);',
-    replace: 'return this.accounts.covers(transfer);',
+    find: 'return this.queues.lengthOf(from) === 0 && this.accounts.spendable(from)',
+    replace: 'return this.accounts.spendable(from)',
     killedBy: { file: pending, test: 'a transfer behind a pending one joins at once' },
   },
   {
