@@ -43,6 +43,8 @@ export interface ReplaceOutcome {
   readonly answer: ReplaceAnswer;
   /** The cluster serves a ledger, which acknowledges transfers before they are in a block. */
   readonly hasLedger: boolean;
+  /** The disk was waiting to be accepted. Otherwise the server has moved with it, or the command is a repeat. */
+  readonly wasWaiting: boolean;
 }
 
 /**
@@ -94,7 +96,7 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
   const whyNotReady = async (): Promise<string> => waitsForCopy(server);
   const takesPart = await explainWhile(untilReady(address, left), whyNotReady, onWait);
   const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
-  return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
+  return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger, wasWaiting: next.waits };
 }
 
 /** A script starts the new server and the command together, so the server may not listen yet. */

@@ -125,7 +125,7 @@ describe('a server of the ledger', () => {
     });
   });
 
-  test('is replaced by a block; what is lost is said', async () => {
+  test('is replaced by a block; the answer says what is lost, and that a later move loses nothing', async () => {
     await running.get('S3')!.stop();
     const listed = await runMain('cluster', 'list', '--connect', cluster.servers[0]!.address);
     expect(listed.stdout).toMatch(
@@ -140,6 +140,12 @@ describe('a server of the ledger', () => {
       'old disk: none of its transfers is in a block; later acknowledged transfers, pending transfers and rejections are lost',
       '',
     ]);
+
+    await running.get('S3')!.stop();
+    const moved = await freeAddress();
+    await start('S3', { dataDirectory: join(folder, 'S3-new'), listen: moved });
+    const answer = await runMain('cluster', 'replace', 'S3', moved);
+    expect(answer.stdout).toContain('; if the server has moved with its own disk, nothing is lost; a new disk lacks');
   });
 
   test('is not replaced without a majority, and the wait and the error name the absent server (large)', async () => {

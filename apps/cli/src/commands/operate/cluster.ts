@@ -160,8 +160,8 @@ function replace(server: string, address: string, choices: ReplaceChoices, end: 
       checkAddress(address);
       const ask = connect === undefined ? undefined : addressesIn(connect);
       const onWait = json ? undefined : (message: string): void => writeErr(`${message}\n`);
-      const { answer, hasLedger } = await replaceServer({ server, address, ask, timeoutMs, onWait });
-      await writeFound(answer, { json, render: (found) => renderReplaced(found, hasLedger) });
+      const outcome = await replaceServer({ server, address, ask, timeoutMs, onWait });
+      await writeFound(outcome.answer, { json, render: () => renderReplaced(outcome) });
     },
     { json, end },
   );
