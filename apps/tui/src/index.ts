@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { screen } from './chrome/screen.js';
-export type { CommandOutcome, CommandRow, Commands } from './commands.js';
+export type { CommandOutcome, CommandRow, Commands, TokenRequest } from './commands.js';
 export type { Feed, Want } from './feed.js';
 export { clusterFeed, type ClusterFeedOptions } from './feed/cluster-feed.js';
 export { mergeFeeds } from './feed/merge-feeds.js';

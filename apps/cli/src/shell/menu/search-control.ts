@@ -1,4 +1,5 @@
 import type { TokenRead } from '@synod/transport/client';
+import type { TokenRequest } from '@synod/tui';
 
 /** How a front end follows and cancels the hash search of a command. */
 export interface SearchControl {
@@ -9,13 +10,6 @@ export interface SearchControl {
   readonly onRead?: (read: TokenRead) => void;
   /** @internal Receives a request for a token when it begins, and again with its tag if it succeeds. */
   readonly onRequest?: (request: TokenRequest) => void;
-}
-
-/** @internal */
-export interface TokenRequest {
-  readonly kind: 'read' | 'write' | 'create' | 'drop';
-  readonly token: string;
-  readonly tag?: TokenRead['tag'];
 }
 
 /** @internal Sends a request for a token, and tells the front end about it. */
