@@ -7,7 +7,7 @@ export default {
     interface: true,
     type: true,
   },
-  ignoreBinaries: ['cc', 'etcd', 'mkfifo'],
+  ignoreBinaries: ['cc', 'etcd', 'mkfifo', 'prlimit'],
   workspaces: {
     '.': {
       entry: [

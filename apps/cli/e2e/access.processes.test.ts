@@ -1,7 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
@@ -14,6 +13,7 @@ import { firstReport, TestCa } from '@synod/server/testing';
 import { loadRegisterConfig } from '@synod/tokens';
 import { ServerConnection } from '@synod/transport/client';
 import { StatusBoard } from '@synod/lab/internal/cluster';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 const ids = ['S1', 'S2', 'S3'];
@@ -21,13 +21,12 @@ const patient = { timeoutMs: 60_000 };
 const authority = new TestCa();
 let directory: string;
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-access-'));
+  directory = temporaryDirectory();
   for (const name of [...ids, 'S4', 'S5', 'ops', 'alice', 'bob', 'mallory']) {
     const { ca, cert, key } = name.startsWith('S') ? authority.server(name) : authority.client(name);
     await Promise.all(filesOf(name).map((file, i) => writeFile(file, [ca, cert, key][i]!)));
   }
 });
-afterAll(() => rm(directory, { recursive: true, force: true }));
 
 const filesOf = (name: string) => ['ca.pem', `${name}.pem`, `${name}.key`].map((file) => join(directory, file));
 function tlsOf(name: string) {

@@ -1,6 +1,5 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { connect as dial, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +14,7 @@ import { loadRegisterConfig, registerFingerprint } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { startReplica } from '@synod/replica';
 import { AdminConnection, RegisterConnection, ServerConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 let folder: string;
@@ -84,7 +84,7 @@ async function sealAtS1(file: string) {
 
 let first: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-apply-'));
+  folder = temporaryDirectory();
   ports = await freePorts(7);
   first = await fileOf('first', ['S1', 'S2', 'S3']);
   await start(first, ['S1', 'S2', 'S3']);
@@ -97,7 +97,6 @@ afterEach(async () => {
   jest.restoreAllMocks();
   client.close();
   await stop(...running.keys());
-  await rm(folder, { recursive: true, force: true });
 });
 
 test('a new node waits, gets the keys and a new token, and a node that was down returns with the new file', async () => {

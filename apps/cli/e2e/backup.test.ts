@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -15,6 +14,7 @@ import { startReplica, type ReplicaOptions } from '@synod/replica';
 import { LevelStorage } from '@synod/storage';
 import { loadRegisterConfig } from '@synod/tokens';
 import { ServerConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 const ids = ['S1', 'S2', 'S3'];
@@ -25,16 +25,13 @@ let spare: string;
 let running: { stop(): unknown }[];
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-backup-'));
+  folder = temporaryDirectory();
   const addresses = await freeAddresses(4);
   servers = ids.map((id, i) => ({ id, address: addresses[i]! }));
   spare = addresses[3]!;
   running = [];
 });
-afterEach(async () => {
-  await stopAll();
-  await rm(folder, { recursive: true });
-});
+afterEach(() => stopAll());
 
 const at = (...path: string[]) => join(folder, ...path);
 const stopAll = () => Promise.all(running.splice(0).map((server) => server.stop()));

@@ -1,14 +1,12 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { readdir } from 'node:fs/promises';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { BenchReport } from '@synod/lab/internal/bench';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from '../test/run-main.js';
 
 let data: string;
-beforeAll(async () => void (data = await mkdtemp(join(tmpdir(), 'synod-bench-test-'))));
-afterAll(() => rm(data, { recursive: true, force: true }));
+beforeAll(() => void (data = temporaryDirectory()));
 
 describe('each benchmark runs, does something, loses nothing and leaves nothing', () => {
   test.each([

@@ -1,11 +1,11 @@
 // The scripts of `synod completion` in real shells: each test types a line on a terminal, and presses Tab and Enter.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { Pty } from '@synod/pty';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 
 interface Installation {
   readonly name: string;
@@ -65,7 +65,7 @@ describe.each(installations)('$name', ({ shell, flags, load }) => {
   let terminal: Pty | undefined;
 
   beforeAll(async () => {
-    home = await mkdtemp(join(tmpdir(), 'synod-completion-'));
+    home = temporaryDirectory();
     const script = execFileSync(process.execPath, [synod, 'completion', shell]);
     await writeFile(join(home, '_synod'), script);
     await writeFile(join(home, 'synod'), standIn, { mode: 0o755 });
@@ -75,7 +75,6 @@ describe.each(installations)('$name', ({ shell, flags, load }) => {
     }
   });
   afterEach(() => terminal?.kill());
-  afterAll(() => rm(home, { recursive: true, force: true, maxRetries: 5 }));
 
   testInShell.each(cases)('completes %s', async (_, typed, lastWord) => {
     const env = {

@@ -1,6 +1,5 @@
 // A cluster whose keys are on two groups of servers, and which lists a server without keys.
 import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
@@ -11,6 +10,7 @@ import { startRegisterServer, type RegisterServer } from '@synod/register-server
 import { loadRegisterConfig, registerFingerprint } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { ServerConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 const founders = 'ABCDEK';
@@ -75,7 +75,7 @@ async function withConnection<T>(id: string, use: (connection: ServerConnection)
 const stateOf = (id: string) => withConnection(id, ({ registers }) => registers.changeLayout({}));
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-groups-'));
+  folder = temporaryDirectory();
   addresses = await freeAddresses(9);
   first = await fileOf('first', firstSets);
   client = connect({ servers: [...founders].map(addressOf), timeoutMs: 30_000 });
@@ -90,7 +90,6 @@ beforeEach(async () => {
 afterEach(async () => {
   client.close();
   await stop(running.keys());
-  await rm(folder, { recursive: true, force: true });
 });
 
 test('the groups keep their ids through new keys, new servers, a lost disk and a replacement in each', async () => {

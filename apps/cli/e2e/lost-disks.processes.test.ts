@@ -1,6 +1,5 @@
 // The two refusals after lost register disks, and the commands that their messages advise.
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
@@ -12,6 +11,7 @@ import { startRegisterServer, type RegisterServer } from '@synod/register-server
 import { LevelStorage } from '@synod/storage';
 import { loadRegisterConfig } from '@synod/tokens';
 import { ServerConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 const ids = 'ABCD';
@@ -55,7 +55,7 @@ async function untilHealthy() {
 }
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-lost-disks-'));
+  folder = temporaryDirectory();
   addresses = await freeAddresses(ids.length);
   file = await fileOf('first', { x: 'ABC', y: 'CD' });
   client = connect({ servers: addresses, timeoutMs: 30_000 });
@@ -68,7 +68,6 @@ beforeEach(async () => {
 afterEach(async () => {
   client.close();
   await stop(running.keys());
-  await rm(folder, { recursive: true, force: true });
 });
 
 describe('a replacement whose only peer in a set has an empty disk too says why it cannot finish', () => {

@@ -1,5 +1,4 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -7,6 +6,7 @@ import { readHistory } from '@synod/linearizability';
 import { loadRegisterConfig } from '@synod/tokens';
 import { LocalRegisters, type RecordingSummary } from '@synod/lab';
 import type { Judgement } from '@synod/lab/internal/check';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../src/exit-codes.js';
 import { main } from '../src/main.js';
 import { captureOutput } from '../test/captured-output.js';
@@ -18,14 +18,13 @@ type Printed = RecordingSummary & { readonly seed: number; readonly judgement?: 
 describe('what is wrong is said on stderr, ends with 2, and nothing was started or written', () => {
   const before = process.cwd();
   let folder: string;
-  beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'synod-record-'));
+  beforeEach(() => {
+    folder = temporaryDirectory();
     process.chdir(folder);
   });
-  afterEach(async () => {
+  afterEach(() => {
     jest.restoreAllMocks();
     process.chdir(before);
-    await rm(folder, { recursive: true, force: true });
   });
 
   test.each([

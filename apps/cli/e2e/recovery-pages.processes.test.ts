@@ -1,23 +1,20 @@
 // Runs the commands of the pages on backups and lost disks, in one folder, as an operator would.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { ServerConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'synod-pages-'));
+const folder = temporaryDirectory();
 const servers = new Map<string, { child: ChildProcess; closed: Promise<unknown>; address: string; waits: boolean }>();
 
-afterEach(async () => {
-  await Promise.all([...servers.keys()].map(kill));
-  rmSync(folder, { recursive: true });
-});
+afterEach(() => Promise.all([...servers.keys()].map(kill)));
 
 test('the commands of the pages on backups, a damaged store, a lost server and a lost majority work', async () => {
   const addresses = await freeAddresses(6);

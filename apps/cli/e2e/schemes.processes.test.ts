@@ -1,12 +1,12 @@
 // Servers of a bare token scheme, whose ids are their first addresses. Each letter is one address.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
 import { loadRegisterConfig } from '@synod/tokens';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../test/run-main.js';
 
 let folder: string;
@@ -15,14 +15,11 @@ const running = new Map<string, RegisterServer>();
 const at = (letter: string) => addresses['ABCDEF'.indexOf(letter)]!;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-schemes-'));
+  folder = temporaryDirectory();
   addresses = (await freeAddresses(6)).sort();
 });
 
-afterEach(async () => {
-  await lose([...running.keys()].join(''));
-  await rm(folder, { recursive: true, force: true });
-});
+afterEach(() => lose([...running.keys()].join('')));
 
 /** The tokens 1, 2, … on these sets. The first of a set writes. */
 async function schemeOf(...sets: string[]) {

@@ -1,21 +1,19 @@
-import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFile, readdir } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { readSchedule } from '@synod/simulator';
 import type { SimulationReport } from '@synod/lab/internal/simulate';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from '../test/run-main.js';
 
 const before = process.cwd();
 let folder: string;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-simulate-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   process.chdir(folder);
 });
-afterEach(async () => {
+afterEach(() => {
   process.chdir(before);
-  await rm(folder, { recursive: true, force: true });
 });
 
 /** Seeds in which a disk loses writes that it counts, and that is seen. */

@@ -1,11 +1,10 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdir } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { failpointNames as ledgerFailpoints } from '@synod/paxos-server';
 import { failpointNames as registerFailpoints } from '@synod/register-server';
 import { faultClasses, faultClassNames, type FaultClass } from '@synod/lab';
 import type { TortureReport } from '@synod/lab/internal/torture';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../src/exit-codes.js';
 import { main } from '../src/main.js';
 import { captureOutput } from '../test/captured-output.js';
@@ -26,14 +25,13 @@ const made = ({ faults }: TortureReport, name: FaultClass) =>
 describe('what is wrong is said on stderr, ends with 2, and nothing was started or written', () => {
   const before = process.cwd();
   let folder: string;
-  beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'synod-torture-'));
+  beforeEach(() => {
+    folder = temporaryDirectory();
     process.chdir(folder);
   });
-  afterEach(async () => {
+  afterEach(() => {
     jest.restoreAllMocks();
     process.chdir(before);
-    await rm(folder, { recursive: true, force: true });
   });
 
   test.each<[string[], string]>([

@@ -1,7 +1,6 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from './exit-codes.js';
 import { main } from './main.js';
 import { captureOutput, type CapturedOutput } from '../test/captured-output.js';
@@ -9,15 +8,14 @@ import { captureOutput, type CapturedOutput } from '../test/captured-output.js';
 const before = process.cwd();
 let folder: string;
 let output: CapturedOutput;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-main-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   process.chdir(folder);
   output = captureOutput();
 });
-afterEach(async () => {
+afterEach(() => {
   jest.restoreAllMocks();
   process.chdir(before);
-  await rm(folder, { recursive: true, force: true });
 });
 
 test('--help lists the commands, and is no error', async () => {

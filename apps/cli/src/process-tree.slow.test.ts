@@ -1,12 +1,12 @@
 // The way of Windows to run a command under a lock, tried with a shell script in the place of taskkill.exe.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Pty } from '@synod/pty';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 
 /** Plays the part of `synod`. SIGUSR2 stands for the loss of the lock. */
 const holder = `
@@ -25,7 +25,7 @@ let folder: string;
 let server: Server;
 const connections: Socket[] = [];
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-tree-'));
+  folder = temporaryDirectory();
   mkdirSync(join(folder, 'System32'));
   writeFileSync(join(folder, 'System32', 'taskkill.exe'), taskkill, { mode: 0o755 });
   writeFileSync(join(folder, 'holder.mjs'), holder);
@@ -35,7 +35,6 @@ beforeEach(async () => {
 afterEach(() => {
   for (const connection of connections.splice(0)) connection.destroy();
   server.close();
-  rmSync(folder, { recursive: true });
 });
 
 function taskkillCalls(): string {

@@ -1,8 +1,7 @@
 // These tests check how each client and command handles the answers that a proxy gives by itself. They are here, because
 // only this package may import all the clients.
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect, type CallOptions, type SynodClient } from '@synod/client';
@@ -10,6 +9,7 @@ import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { openKv, type FullKv } from '@synod/kv';
 import { Bank, cleanup, RegisterTestCluster, serveBank } from '@synod/transport/testing';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from './run-main.js';
 import { SmallProxy } from './small-proxy.js';
@@ -26,8 +26,7 @@ const loginPath = '/etcdserverpb.Auth/Authenticate';
 const largeValue = 'x'.repeat(1_000_001);
 
 function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-proxy-'));
-  opened({ close: () => rmSync(folder, { recursive: true }) });
+  const folder = temporaryDirectory();
   return folder;
 }
 

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect } from '@jest/globals';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 import { systemNames } from '../src/run/script.js';
 import {
   beginRun,
@@ -194,14 +194,10 @@ describe('a transaction file', () => {
   }
 
   async function resultsOfCommand(text: string): Promise<SetResult[]> {
-    const cwd = await mkdtemp(join(tmpdir(), 'synod-playground-'));
-    try {
-      await writeFile(join(cwd, 'test.csv'), text);
-      const { stdout } = await promisify(execFile)(process.execPath, [synod, 'run', 'test.csv', '--json'], { cwd });
-      return (JSON.parse(stdout) as { sets: SetResult[] }).sets;
-    } finally {
-      await rm(cwd, { recursive: true });
-    }
+    const cwd = temporaryDirectory();
+    await writeFile(join(cwd, 'test.csv'), text);
+    const { stdout } = await promisify(execFile)(process.execPath, [synod, 'run', 'test.csv', '--json'], { cwd });
+    return (JSON.parse(stdout) as { sets: SetResult[] }).sets;
   }
 
   const withCommands = [

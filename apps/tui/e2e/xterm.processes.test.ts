@@ -1,12 +1,12 @@
 // `Pty` only imitates XTerm, so this looks at the real one, on a virtual display.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../../packages/kernel/test/temporary-directory.js';
 
 const program = fileURLToPath(new URL('../test/printed-screen.mjs', import.meta.url));
 const isInstalled = ['xterm', 'Xvfb'].every((name) => !spawnSync(name, ['-help']).error);
@@ -14,13 +14,12 @@ const isInstalled = ['xterm', 'Xvfb'].every((name) => !spawnSync(name, ['-help']
 let folder: string;
 const children: ChildProcess[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-xterm-'));
+  folder = temporaryDirectory();
 });
 afterEach(async () => {
   for (const child of children.splice(0).toReversed()) {
     if (child.kill()) await once(child, 'exit');
   }
-  rmSync(folder, { recursive: true });
 });
 
 function start(command: string, args: readonly string[], env = {}): ChildProcess {

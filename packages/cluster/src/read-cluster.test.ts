@@ -1,8 +1,8 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { loadCluster, readCluster, type Cluster } from './index.js';
 
 const three = `
@@ -368,12 +368,8 @@ describe('refuses', () => {
 
 describe('loads', () => {
   async function inFolder(check: (folder: string) => Promise<void>): Promise<void> {
-    const folder = await mkdtemp(join(tmpdir(), 'synod-cluster-'));
-    try {
-      await check(folder);
-    } finally {
-      await rm(folder, { recursive: true });
-    }
+    const folder = temporaryDirectory();
+    await check(folder);
   }
 
   test('what is on disk', () =>

@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../test/temporary-directory.js';
 import { readTextFile, utf8Pieces } from './text.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'synod-text-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryDirectory();
 const path = join(folder, 'file');
 const options = { maxMiB: 1, format: 'CSV' };
 

@@ -1,17 +1,15 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv, type EmbeddedOptions, type RemoteOptions } from './index.js';
 
 /** The same members, none of which a spread copies. */
 const inherited = <T extends object>(members: T): T => Object.create(members) as T;
 
 test('inherited options count when the store is opened and in its calls, and `tls: false` means no TLS', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  const dataDirectory = temporaryDirectory();
   const servers = [{ id: 'S1', address: (await freeAddresses(1))[0]! }];
   const place: EmbeddedOptions = { cluster: 'c', servers, id: 'S1', dataDirectory, client: '127.0.0.1:0' };
   const embedded = await openKv(inherited({ ...place, tls: false as const }));
@@ -28,7 +26,6 @@ test('inherited options count when the store is opened and in its calls, and `tl
   } finally {
     await remote.close();
     await embedded.close();
-    rmSync(dataDirectory, { recursive: true });
   }
 });
 
@@ -40,7 +37,7 @@ test('a test can replace a method of its store', async () => {
 });
 
 test('a misspelt option is reported under openKv, with the nearest of its own', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  const dataDirectory = temporaryDirectory();
   const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
   try {
     await (await openKv({ dataDirectory, quotaByte: 1 } as never)).close();
@@ -48,7 +45,6 @@ test('a misspelt option is reported under openKv, with the nearest of its own', 
     expect(warn.mock.calls.map(([text]) => text)).toEqual([message]);
   } finally {
     warn.mockRestore();
-    rmSync(dataDirectory, { recursive: true });
   }
 });
 
@@ -77,7 +73,7 @@ test('a port in use gives one error, and prints nothing', async () => {
   const taken = createServer().listen(0, '127.0.0.1');
   await once(taken, 'listening');
   const client = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  const dataDirectory = temporaryDirectory();
   const print = jest.spyOn(console, 'error').mockReturnValue();
   try {
     await expect(openKv({ dataDirectory, client })).rejects.toThrow(`address ${client} is already in use`);
@@ -85,6 +81,5 @@ test('a port in use gives one error, and prints nothing', async () => {
   } finally {
     print.mockRestore();
     taken.close();
-    rmSync(dataDirectory, { recursive: true });
   }
 });

@@ -1,23 +1,22 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv, type KvInstance } from '../src/index.js';
 
 let root: string;
 let dataDirectory: string;
 const opened: KvInstance[] = [];
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  root = temporaryDirectory();
   dataDirectory = join(root, '0');
 });
 afterEach(async () => {
   jest.restoreAllMocks();
   await Promise.all(opened.splice(0).map((kv) => kv.close()));
-  rmSync(root, { recursive: true });
 });
 
 function keep(kv: KvInstance): KvInstance {

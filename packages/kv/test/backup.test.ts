@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { chmod, lstat, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, lstat, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Server, ServerCredentials, status, type ServerWritableStream } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { cleanup } from '@synod/rpc/testing';
 import { TemporaryFile } from '@synod/server/internal/backup';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { startServedStore } from './relayed-store.js';
 import { openKv } from '../src/index.js';
 import { pb } from '../src/protocol/protocol.js';
@@ -19,10 +19,9 @@ const whole = Buffer.concat([start, createHash('sha256').update(start).digest()]
 let folder: string;
 let file: string;
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-backup-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   file = join(folder, 'night.backup');
-  opened({ close: () => rm(folder, { recursive: true }) });
 });
 afterEach(() => void jest.restoreAllMocks());
 

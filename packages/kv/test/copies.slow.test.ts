@@ -1,8 +1,6 @@
 // A program may hold several copies of Synod, and pass their objects from one to another.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import type * as Copy from '../src/index.js';
 
 let first: typeof Copy;
@@ -37,8 +35,7 @@ test("an error of one copy is an instance of the other's class, but not of a pro
 });
 
 test("copies share one directory, and take each other's clients, entries and leases", async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
-  cleanups.push(() => rmSync(dataDirectory, { recursive: true }));
+  const dataDirectory = temporaryDirectory();
   const one = await first.openKv({ dataDirectory, shared: true });
   cleanups.push(() => one.close());
   const other = await second.openKv({ dataDirectory, shared: true });

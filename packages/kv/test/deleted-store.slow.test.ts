@@ -1,14 +1,14 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv } from '../src/index.js';
 
 let dataDirectory: string;
 let warnings: string[];
 beforeEach(() => {
-  dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  dataDirectory = temporaryDirectory();
   warnings = [];
   jest.spyOn(process, 'emitWarning').mockImplementation((message, options: unknown) => {
     if ((options as { code?: string }).code === 'SYNOD_STORE_STARTS_EMPTY') warnings.push(String(message));
@@ -16,7 +16,6 @@ beforeEach(() => {
 });
 afterEach(() => {
   jest.restoreAllMocks();
-  rmSync(dataDirectory, { recursive: true });
 });
 
 /** Opens the store so many times at once, and closes it. */

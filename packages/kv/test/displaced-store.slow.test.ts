@@ -1,11 +1,11 @@
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { SharedDirectory, type StoreWatch } from '@synod/server/internal/shared-directory';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv, runOnce, type FullKv } from '../src/index.js';
 
 /** No renewal is due during a test, so the store is quiet. */
@@ -16,14 +16,11 @@ let dataDirectory: string;
 const opened: FullKv[] = [];
 const logger = { debug() {}, info() {}, warn: jest.fn(), error() {} };
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  root = temporaryDirectory();
   dataDirectory = join(root, 'release', 'data');
   logger.warn.mockClear();
 });
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map((kv) => kv.close()));
-  rmSync(root, { recursive: true });
-});
+afterEach(() => Promise.all(opened.splice(0).map((kv) => kv.close())));
 
 async function open(options: object = {}): Promise<FullKv> {
   const kv = await openKv({ dataDirectory, shared: true, logger, ...options });

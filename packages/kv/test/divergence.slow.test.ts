@@ -1,10 +1,9 @@
 // A server of the store whose state has gone wrong, on real servers.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { cleanup } from '@synod/rpc/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { commands } from './commands.js';
 import { writeOwnBackup } from '../src/server/own-backup.js';
 import { KvClient } from '../src/client/kv-client.js';
@@ -17,8 +16,7 @@ import type { Command } from '../src/store/commands.js';
 const opened = cleanup(afterEach);
 
 async function startServers(options: Partial<NodeOptions> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-kv-divergence-'));
-  opened({ close: () => rmSync(folder, { recursive: true }) });
+  const folder = temporaryDirectory();
   const servers = (await freeAddresses(3)).map((address, place) => ({ id: `S${place + 1}`, address }));
   const start = async ({ id }: { id: string }) => {
     const place = { cluster: 'test', servers, id, dataDirectory: join(folder, id), client: '127.0.0.1:0' };

@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import type { FullKv } from '../src/index.js';
 
 const dayMs = 86_400_000;
@@ -9,12 +7,11 @@ const dayMs = 86_400_000;
 let dataDirectory: string;
 const opened: FullKv[] = [];
 beforeEach(() => {
-  dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  dataDirectory = temporaryDirectory();
 });
 afterEach(async () => {
   jest.useRealTimers();
   await Promise.all(opened.splice(0).map((kv) => kv.close()));
-  rmSync(dataDirectory, { recursive: true });
 });
 
 // This test comes first, and the file imports nothing of the store before it.

@@ -1,11 +1,11 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 
 const programs = fileURLToPath(new URL('./full-pool-programs.mjs', import.meta.url));
 const timeoutMs = 40_000;
@@ -13,10 +13,9 @@ const canPreload = process.platform === 'linux' && spawnSync('cc', ['--version']
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-pool-'));
+  directory = temporaryDirectory();
   execFileSync('mkfifo', [join(directory, 'pipe')]);
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Runs a program with at most 256 open files, and returns what it has printed. */
 async function run(name: string, options: object, { flags = [] as string[], env = {} } = {}): Promise<string> {

@@ -1,11 +1,9 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv } from '../src/index.js';
 
 const programs = fileURLToPath(new URL('./guest-programs.mjs', import.meta.url));
@@ -14,7 +12,7 @@ jest.setTimeout(timeoutMs);
 
 /** Runs a program with at most `mostFiles` open files, and returns what it has printed. */
 async function run(name: string, kind?: string, more: object = {}, mostFiles = 256): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), 'synod-guest-'));
+  const directory = temporaryDirectory();
   const options = JSON.stringify({ kind, addresses: await freeAddresses(3), ...more });
   const args = [
     '-c',
@@ -26,12 +24,8 @@ async function run(name: string, kind?: string, more: object = {}, mostFiles = 2
     directory,
     options,
   ];
-  try {
-    const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
-    return stdout.trim();
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
+  return stdout.trim();
 }
 
 // These programs mostly sleep, so they run together.
@@ -52,7 +46,7 @@ test.each(['remote', 'memory', 'disk', 'disk after memory', 'owner'])(
 test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'cluster'])(
   'a store opens under `ulimit -n 64` in a program with ten files of its own: %s',
   async (kind) => {
-    const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-guest-'));
+    const dataDirectory = temporaryDirectory();
     const [address] = await freeAddresses(1);
     const options = {
       memory: { memory: true },
@@ -71,7 +65,6 @@ test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'clust
       expect(await run('ten-own-files', kind, { options, backsUp }, 64)).toBe('done');
     } finally {
       await server?.close();
-      rmSync(dataDirectory, { recursive: true });
     }
   },
 );

@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { beforeEach, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 
 for (const addon of ['classic-level', 'fs-native-extensions']) {
   jest.unstable_mockModule(addon, () => {
@@ -12,9 +10,8 @@ const { openKv } = await import('../src/index.js');
 
 let dataDirectory: string;
 beforeEach(() => {
-  dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  dataDirectory = temporaryDirectory();
 });
-afterEach(() => rmSync(dataDirectory, { recursive: true }));
 
 /** A shared store first locks its folder. Only on Linux can LevelDB take that lock in place of the other addon. */
 const addonForLock = process.platform === 'linux' ? 'classic-level' : 'fs-native-extensions';

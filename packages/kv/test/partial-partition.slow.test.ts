@@ -1,12 +1,11 @@
 // What the probes and metrics of a follower report when only its link to the leader fails, on real servers.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { AdminConnection } from '@synod/rpc/client';
 import { cleanup } from '@synod/rpc/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { KvClient } from '../src/client/kv-client.js';
 import { startNode } from '../src/server/start-node.js';
 
@@ -14,8 +13,7 @@ const opened = cleanup(afterEach);
 const timeoutMs = 60_000;
 
 async function startFollower() {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-kv-partition-'));
-  opened({ close: () => rmSync(folder, { recursive: true }) });
+  const folder = temporaryDirectory();
   const addresses = await freeAddresses(6);
   const servers = ['S1', 'S2', 'S3'].map((id, i) => ({ id, address: addresses[i]!, admin: addresses[3 + i]! }));
   const started = await Promise.all(

@@ -1,10 +1,10 @@
 // An embedded store whose instance is removed and joins afresh, on real servers.
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv, type FullKv, type KvInstance } from '../src/index.js';
 
 jest.setTimeout(60_000);
@@ -43,7 +43,7 @@ describe('an instance that joins afresh (large)', () => {
   }
 
   beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), 'synod-kv-'));
+    root = temporaryDirectory();
     addresses = await freeAddresses(3);
     voter = await open('voter', { address: addresses[0]! });
     await voter.put('config', 'on');
@@ -53,7 +53,6 @@ describe('an instance that joins afresh (large)', () => {
 
   afterEach(async () => {
     for (const kv of opened.splice(0).reverse()) await kv.close();
-    await rm(root, { recursive: true });
   });
 
   test('answers its first calls after a removal while it was down', async () => {

@@ -1,13 +1,13 @@
 // Two hosts on one store. Each has a data directory with its own sockets, both lead to one folder `store`, and the lock
 // of that folder excludes nobody.
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openKv, type FullKv } from '../src/index.js';
 
 const locks = createRequire(import.meta.url)('fs-native-extensions') as { tryLock(): boolean };
@@ -16,7 +16,7 @@ const cause = 'another process has opened the store';
 let root: string;
 const opened: FullKv[] = [];
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'synod-hosts-'));
+  root = temporaryDirectory();
   for (const folder of ['A', 'B', 'store']) mkdirSync(join(root, folder));
   for (const host of ['A', 'B']) symlinkSync(join(root, 'store'), join(root, host, 'store'));
   jest.spyOn(locks, 'tryLock').mockReturnValue(true);
@@ -24,7 +24,6 @@ beforeEach(() => {
 afterEach(async () => {
   await Promise.all(opened.splice(0).map((kv) => kv.close()));
   jest.restoreAllMocks();
-  rmSync(root, { recursive: true });
 });
 
 async function openOn(host: string, shared: boolean) {

@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { tryWrongArguments, type TriedClient } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { triedKv } from './call-table.js';
 import { defineJob, listRuns, openKv, runOnce, type FullKv } from '../src/index.js';
 
@@ -11,12 +10,11 @@ const emitWarning = jest.spyOn(process, 'emitWarning').mockReturnValue();
 const opened: FullKv[] = [];
 let root: string;
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  root = temporaryDirectory();
   emitWarning.mockClear();
 });
 afterEach(async () => {
   for (const kv of opened.splice(0).reverse()) await kv.close();
-  rmSync(root, { recursive: true });
 });
 
 test('an ignored option gets one warning and has no effect, and a known one gets none', async () => {

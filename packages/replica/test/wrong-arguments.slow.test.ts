@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { tryWrongArguments, type TriedClient } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { triedReplica } from './call-table.js';
 import { startReplica, type NewServer, type Replica } from '../src/index.js';
 
@@ -12,17 +11,14 @@ let root: string;
 let learner: NewServer;
 let running: Replica<unknown, unknown>;
 beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), 'synod-replica-'));
+  root = temporaryDirectory();
   const [address] = await freeAddresses(1);
   learner = { id: 'S2', address: address!, learner: true };
   running = await start('running');
   await running.sync();
   emitWarning.mockClear();
 });
-afterEach(async () => {
-  await running.stop();
-  rmSync(root, { recursive: true });
-});
+afterEach(() => running.stop());
 
 async function start(name: string): Promise<Replica<unknown, unknown>> {
   const [address] = await freeAddresses(1);

@@ -1,13 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { RollbackDetector, rollbackDetectorKey, type Storage } from '@synod/kernel';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openStore, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 
 let directory: string;
-beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))));
-afterEach(() => rmSync(directory, { recursive: true }));
+beforeEach(() => void (directory = temporaryDirectory()));
 
 function open(format: string, run?: StoreUpgrade['run'], configuration = 'same') {
   const made: StoreConfiguration = {

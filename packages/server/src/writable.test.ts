@@ -1,16 +1,15 @@
-import { mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { emptied, ensureWritable, openWritable } from './writable.js';
 
 let folder: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-writable-'));
+  folder = temporaryDirectory();
   await writeFile(join(folder, 'file'), 'before');
   await symlink(join(folder, 'gone', 'away'), join(folder, 'link'));
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
 
 const refusal = (path: string, why: string, needed: string) => ({
   code: 'invalid_argument',

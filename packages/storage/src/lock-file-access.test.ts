@@ -1,7 +1,6 @@
-import { fstatSync, mkdtempSync, readSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { fstatSync, readSync, writeSync } from 'node:fs';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { lockDirectory } from './lock.js';
 
 const tryLock = jest.fn<(descriptor: number) => boolean>(() => true);
@@ -11,14 +10,11 @@ let directory: string;
 let unlock: (() => Promise<void>) | undefined;
 let descriptor: number;
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-lock-'));
+  directory = temporaryDirectory();
   unlock = await lockDirectory(directory);
   descriptor = tryLock.mock.lastCall![0];
 });
-afterEach(async () => {
-  await unlock?.();
-  rmSync(directory, { recursive: true });
-});
+afterEach(() => unlock?.());
 
 test('the lock file is not opened for appending, which Windows refuses to lock', () => {
   writeSync(descriptor, 'a', 0);

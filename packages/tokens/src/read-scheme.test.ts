@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { loadScheme, readScheme, type TokenScheme } from './index.js';
 
 function fixture(name: string): string {
@@ -219,13 +219,9 @@ describe('refuses', () => {
 });
 
 test('loads from disk, and names the file it can not read', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'synod-tokens-'));
-  try {
-    const path = join(folder, 'tokens.yaml');
-    await expect(loadScheme(path)).rejects.toThrow(`${path}: there is no such file`);
-    await writeFile(path, fixture('plain'));
-    expect(await loadScheme(path)).toEqual(read(fixture('plain')));
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  const folder = temporaryDirectory();
+  const path = join(folder, 'tokens.yaml');
+  await expect(loadScheme(path)).rejects.toThrow(`${path}: there is no such file`);
+  await writeFile(path, fixture('plain'));
+  expect(await loadScheme(path)).toEqual(read(fixture('plain')));
 });

@@ -1,12 +1,12 @@
 // Follows docs/operating/troubleshooting.md#a-fork from a real fork to a cluster that serves.
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { openKv } from '@synod/kv';
 import { cleanup } from '@synod/rpc/testing';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../test/run-main.js';
 import { writeBackup, writeDisks } from './backup-file.js';
 import { readDisks } from './verify.js';
@@ -16,8 +16,7 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const ids = ['S1', 'S2', 'S3'];
 
 test('after a fork, recover names the sides, and makes a serving cluster from either', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-fork-'));
-  opened({ close: () => rmSync(folder, { recursive: true }) });
+  const folder = temporaryDirectory();
   const at = (...names: string[]): string => join(folder, ...names);
   const servers = (await freeAddresses(3)).map((address, place) => ({ id: ids[place]!, address }));
   writeFileSync(at('cluster.yaml'), JSON.stringify({ cluster: 'fork', servers }));

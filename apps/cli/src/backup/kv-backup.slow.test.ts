@@ -1,5 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -8,6 +7,7 @@ import { openKv, type FullKv } from '@synod/kv';
 import { startReplica } from '@synod/replica';
 import { cleanup, TestCa } from '@synod/rpc/testing';
 import { useTls } from '@synod/transport/internal/client-tls';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../test/run-main.js';
 
 interface Server {
@@ -21,9 +21,8 @@ let file: string;
 const at = (name: string): string => join(folder, name);
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-kv-backup-'));
+  folder = temporaryDirectory();
   file = at('night.backup');
-  opened({ close: () => rmSync(folder, { recursive: true }) });
 });
 
 async function synod(...args: string[]): Promise<string> {

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { readCluster } from '@synod/cluster';
 import { ByteWriter } from '@synod/kernel';
 import { transferCodec, type LedgerRecord } from '@synod/ledger';
@@ -12,11 +11,12 @@ import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
 import type { Image, System } from '@synod/server/internal/backup';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../test/run-main.js';
 import { requireNoFork } from './fork-sides.js';
 import { generationOf } from './plan.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'));
+const folder = temporaryDirectory();
 const file = join(folder, 'cluster.yaml');
 const ids = ['S1', 'S2', 'S3'];
 const configuration = JSON.stringify({
@@ -25,7 +25,6 @@ const configuration = JSON.stringify({
   registers: [{ key: 'k', writer: 'any', readers: ids }],
 });
 writeFileSync(file, configuration);
-afterAll(() => rmSync(folder, { recursive: true }));
 
 function imageOf<R>({ codec, format }: System<R>, server: string, records: Record<string, R>): Image {
   const entries = Object.entries(records).map(([key, record]): [string, Uint8Array] => {

@@ -1,13 +1,13 @@
 // The commands run as processes, with TMPDIR on a small file system of its own.
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { openKv, type Kv } from '@synod/kv';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { MountedDisk } from '../../../../packages/storage/test/mounted-disk.js';
 
 const MiB = 1 << 20;
@@ -23,27 +23,25 @@ const refusal = MountedDisk.refusal(smallDisk);
   /** The files of the stopped store. Most of them are its journal, which an open writes once more. */
   let storeBytes: number;
 
-  async function filled(options: Parameters<typeof openKv>[0]): Promise<Kv> {
-    const kv = await openKv(options);
+  async function fill(kv: Kv): Promise<void> {
     for (let i = 0; i < 8; i++) await kv.put(`key/${i}`, randomBytes(192 << 10).toString('base64'));
-    return kv;
   }
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'synod-room-'));
-    await (await filled({ dataDirectory: join(folder, 'data') })).close();
+    folder = temporaryDirectory();
+    const stopped = await openKv({ dataDirectory: join(folder, 'data') });
+    await fill(stopped);
+    await stopped.close();
     const store = join(folder, 'data', 'store');
     storeBytes = readdirSync(store).reduce((sum, name) => sum + statSync(join(store, name)).size, 0);
     const [address, client] = (await freeAddresses(2)) as [string, string];
     ports = { peer: address, client };
     const servers = [{ id: 'S1', address }];
     writeFileSync(join(folder, 'cluster.yaml'), JSON.stringify({ cluster: 'room', servers }));
-    server = await filled({ cluster: 'room', servers, id: 'S1', client, dataDirectory: join(folder, 'running') });
+    server = await openKv({ cluster: 'room', servers, id: 'S1', client, dataDirectory: join(folder, 'running') });
+    await fill(server);
   });
-  afterAll(async () => {
-    await server.close();
-    rmSync(folder, { recursive: true });
-  });
+  afterAll(() => server.close());
   beforeEach(() => {
     disk = smallDisk();
   });

@@ -1,17 +1,16 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
-import { afterAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { loadCluster } from '@synod/cluster';
 import { readDump } from '@synod/lab/internal/audit';
 import { judge } from '@synod/lab/internal/check';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { readTransactions } from './run/transaction-source.js';
 import { pipedText } from './run/up.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'synod-saved-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryDirectory();
 
 function saved(text: string, encoding: BufferEncoding): string {
   const path = join(folder, 'file');

@@ -1,22 +1,21 @@
 import { readFileSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { Screen } from './screen.js';
 import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';
 import { logWithoutTimes } from '../../test/without-times.js';
 
 let folder: string;
 let output: CapturedOutput;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-screen-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   output = captureOutput();
 });
-afterEach(async () => {
+afterEach(() => {
   jest.restoreAllMocks();
   jest.useRealTimers();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const open = (toStderr = false) => new Screen(folder, { toStderr });

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../../packages/kernel/test/temporary-directory.js';
 import { rows } from '../../test/commands.js';
 import { viewIds } from '../views/view.js';
 import { complete } from './completion.js';
@@ -104,9 +103,8 @@ describe('history', () => {
 describe('the history between runs', () => {
   let folder: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'synod-history-'));
+    folder = temporaryDirectory();
   });
-  afterEach(() => rmSync(folder, { recursive: true }));
 
   test('is read as it was written, and its folder is made', () => {
     const path = join(folder, 'state/synod/history');

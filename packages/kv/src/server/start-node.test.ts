@@ -1,10 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { AdminConnection, NodeConnection } from '@synod/rpc/client';
 import { freeAddresses } from '@synod/server/testing';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { startCluster } from '../../test/cluster.js';
 import { keysOf, putOf, rangeOf } from '../protocol/requests.js';
 import { Importer } from '../migration/import.js';
@@ -21,8 +19,7 @@ const newServers = async (count: number) =>
   (await freeAddresses(count)).map((address, i) => ({ id: `S${i + 1}`, address }));
 
 async function start(options: Pick<EmbeddedOptions, 'servers' | 'id' | 'replacement'>) {
-  const dataDirectory = await mkdtemp(join(tmpdir(), 'synod-start-'));
-  cleanups.push(() => rm(dataDirectory, { recursive: true }));
+  const dataDirectory = temporaryDirectory();
   const { node, stop, clientAddress } = await startNode({
     cluster: 'test',
     dataDirectory,

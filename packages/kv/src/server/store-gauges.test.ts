@@ -1,8 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { openKv, type KvInstance } from '../index.js';
 import { overheadBytes } from '../store/revisions.js';
 
@@ -11,15 +9,12 @@ let admin: string;
 let kv: KvInstance;
 
 beforeEach(async () => {
-  dataDirectory = await mkdtemp(join(tmpdir(), 'synod-kv-'));
+  dataDirectory = temporaryDirectory();
   admin = (await freeAddresses(1))[0]!;
   kv = await openKv({ dataDirectory, admin, quotaBytes: 10_000 });
 });
 
-afterEach(async () => {
-  await kv.close();
-  await rm(dataDirectory, { recursive: true });
-});
+afterEach(() => kv.close());
 
 /** The store's metrics, by their names without the prefix. */
 async function scrape(): Promise<Record<string, number>> {

@@ -1,7 +1,6 @@
 import {
   chmodSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -11,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { connect } from 'node:net';
-import { hostname, tmpdir } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -20,6 +19,7 @@ import { GrpcHost } from '@synod/rpc/server';
 import { TestCa } from '@synod/rpc/testing';
 import { DataDirectoryError } from '@synod/server/embed';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { Channel } from '../client/remote/channel.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
 import { GrpcTransport } from '../client/remote/grpc-transport.js';
@@ -31,13 +31,12 @@ let root: string;
 let dataDirectory: string;
 const opened: FullKv[] = [];
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  root = temporaryDirectory();
   dataDirectory = join(root, 'data');
 });
 afterEach(async () => {
   jest.restoreAllMocks();
   await Promise.all(opened.splice(0).map((kv) => kv.close()));
-  rmSync(root, { recursive: true });
 });
 
 async function open(options: object = {}): Promise<FullKv> {

@@ -1,11 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { serverDirectory } from './local-servers.js';
 
-const parent = mkdtempSync(join(tmpdir(), 'synod-folders-'));
-afterAll(() => rmSync(parent, { recursive: true }));
+const parent = temporaryDirectory();
 
 test('a new folder has no colon on Windows, and the id as its name elsewhere', () => {
   expect(serverDirectory(parent, '[::1]:81', 'win32')).toBe(join(parent, '[%3A%3A1]%3A81'));

@@ -1,17 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { LevelStorage } from '@synod/storage';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { damage } from './damage.js';
 
 const identity = { cluster: 'test', node: 'S1', format: 'test-1' };
 
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-damage-'));
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
-afterEach(() => rm(directory, { recursive: true, force: true }));
 
 const open = () => LevelStorage.open({ directory, identity });
 const put = (storage: LevelStorage, key: string) =>

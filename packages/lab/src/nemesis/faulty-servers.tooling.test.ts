@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { exitCodes } from '@synod/server';
 import type { AdminConnection, Failpoint } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { FaultyServers } from './faulty-servers.js';
 import type { LocalMachines } from './local-machines.js';
 
@@ -11,13 +11,9 @@ const servers = ['S1', 'S2', 'S3'];
 const never = new AbortController().signal;
 const timeoutMs = 60_000;
 
-const folders: string[] = [];
-afterEach(() => folders.splice(0).forEach((folder) => rmSync(folder, { recursive: true })));
-
 /** Fake servers whose disks hold one file per write. `refusal`: the words with which a start on so many writes ends. */
 function fakeMachines(refusal: (writes: number) => string | undefined = () => undefined) {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-faulty-'));
-  folders.push(folder);
+  const folder = temporaryDirectory();
   const events: string[] = [];
   const running = new Set(servers);
   const endings = new Map<string, string | undefined>();

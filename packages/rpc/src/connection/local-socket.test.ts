@@ -1,14 +1,13 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { ClusterService } from '../etcd.js';
 import { Connection } from './connection.js';
 
 test('gRPC sends nothing on a connection to a path that its server has left meanwhile', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-'));
+  const folder = temporaryDirectory();
   const path = process.platform === 'win32' ? `//./pipe/${basename(folder)}` : join(folder, 'old');
   const stranger = createServer().listen(path);
   await once(stranger, 'listening');
@@ -24,6 +23,5 @@ test('gRPC sends nothing on a connection to a path that its server has left mean
   } finally {
     connection.close();
     stranger.close();
-    rmSync(folder, { recursive: true, force: true });
   }
 });

@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { openStore } from '../data-directory.js';
 import { setStoreAside } from './instance-store.js';
 
@@ -10,9 +10,8 @@ const configuration = { format: 'v1', configuration: 'same', whenDamaged: '', di
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-aside-'));
+  directory = temporaryDirectory();
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 test('a store that cannot be read before it is set aside stays in place, and is unlocked', async () => {
   const before = await openStore(directory, owner, configuration);

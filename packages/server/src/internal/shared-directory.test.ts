@@ -1,7 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { SharedDirectory } from './shared-directory.js';
 
 test('where the file system has no locks, a shared directory is refused and its socket stays', async () => {
@@ -9,7 +9,7 @@ test('where the file system has no locks, a shared directory is refused and its 
     throw Object.assign(new Error('no locks available'), { code: 'ENOLCK' });
   };
   jest.unstable_mockModule('fs-native-extensions', () => ({ default: { tryLock } }));
-  const root = mkdtempSync(join(tmpdir(), 'synod-shared-'));
+  const root = temporaryDirectory();
   const directory = await SharedDirectory.open(root);
   try {
     writeFileSync(join(root, 'shared', 'socket'), '');
@@ -20,6 +20,5 @@ test('where the file system has no locks, a shared directory is refused and its 
     expect(readdirSync(join(root, 'shared'))).toContain('socket');
   } finally {
     await directory.close();
-    rmSync(root, { recursive: true });
   }
 });

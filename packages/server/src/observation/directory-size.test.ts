@@ -1,17 +1,16 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { beforeEach, expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { DirectorySize } from './directory-size.js';
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-size-'));
+  directory = temporaryDirectory();
   mkdirSync(join(directory, 'store'));
   writeFileSync(join(directory, 'store', 'journal'), Buffer.alloc(1000));
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 async function scrape(size: DirectorySize): Promise<number | undefined> {
   const [family] = await size.metrics();

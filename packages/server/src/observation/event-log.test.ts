@@ -1,16 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import type { ServerEvent } from '@synod/kernel';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { EventLog } from './event-log.js';
 import { openLog } from './log.js';
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-event-log-'));
+  directory = temporaryDirectory();
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 const file = (): string => join(directory, 'server.log');
 const lines = (): { msg: string }[] =>

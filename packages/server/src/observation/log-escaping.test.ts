@@ -1,11 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { openLog } from './log.js';
 
 test('a log line holds no control character or bidi override, and parses to the logged values', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-log-'));
+  const folder = temporaryDirectory();
   const file = join(folder, 'server.log');
   const log = openLog({ file });
   try {
@@ -16,6 +16,5 @@ test('a log line holds no control character or bidi override, and parses to the 
     expect(JSON.parse(line)).toMatchObject({ key, msg: key });
   } finally {
     log.close();
-    rmSync(folder, { recursive: true });
   }
 });

@@ -1,18 +1,17 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { LogFile, type LogFileOptions } from './log-file.js';
 
 let folder: string;
 let file: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-log-file-'));
+  folder = temporaryDirectory();
   file = join(folder, 'log');
 });
-afterEach(() => rmSync(folder, { recursive: true, maxRetries: 5 }));
 
 const read = (suffix = '') => (existsSync(file + suffix) ? readFileSync(file + suffix, 'utf8') : undefined);
 

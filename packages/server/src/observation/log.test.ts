@@ -1,7 +1,7 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { openLog } from './log.js';
 
 const fullDisk = '/dev/full'; // of Linux: it takes nothing, as a disk without room
@@ -14,7 +14,7 @@ const fullDisk = '/dev/full'; // of Linux: it takes nothing, as a disk without r
 });
 
 test('a line is in the file by the time that the console gets it', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-log-'));
+  const folder = temporaryDirectory();
   const file = join(folder, 'server.log');
   const log = openLog({ file, console: true });
   let inFile = '';
@@ -28,6 +28,5 @@ test('a line is in the file by the time that the console gets it', () => {
   } finally {
     print.mockRestore();
     log.close();
-    rmSync(folder, { recursive: true });
   }
 });

@@ -1,15 +1,15 @@
 // Abstract sockets of Linux stand in for named pipes here: anyone can take a free name of either. The suite `wine` runs
 // the real ones.
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { until } from '@synod/kernel/testing';
 import { connectTo } from '@synod/rpc/internal/connection/local-socket';
 import { lockDirectory } from '@synod/storage/internal/lock';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { loadFileLocks } from '../../../storage/src/addons.js';
 import { namedPipes } from './named-pipes.js';
 import type { SharedSocket, StartServer } from './sockets.js';
@@ -20,13 +20,12 @@ let folder: string;
 let pipe: SharedSocket;
 const cleanUps: (() => unknown)[] = [];
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-pipes-'));
+  folder = temporaryDirectory();
   pipe = (await namedPipes('\0').socketsIn(folder)).frames;
 });
 afterEach(async () => {
   jest.restoreAllMocks();
   for (const cleanUp of cleanUps.splice(0)) await cleanUp();
-  rmSync(folder, { recursive: true });
 });
 
 /** The server's end of each connection, whether or not it has been passed on. */

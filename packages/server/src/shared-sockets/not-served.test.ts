@@ -1,17 +1,17 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { otherOwnerProblem } from '@synod/storage/internal/other-owner';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { notServed } from './not-served.js';
 import { unixSockets } from './unix-sockets.js';
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-not-served-'));
+  directory = temporaryDirectory();
   mkdirSync(join(directory, 'store'));
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 const started = [{ kind: 'server-starting' }, { kind: 'server-started' }];
 const sharedBy = (pid: number, host: string) => [...started, { kind: 'store-shared', owner: String(pid), host }];

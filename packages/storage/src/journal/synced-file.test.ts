@@ -1,21 +1,20 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { systemClock } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { diskThreads } from '../threads/disk-threads.js';
 import { StoreDisk, SyncedFile } from './synced-file.js';
 
 let directory: string;
 let path: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-file-'));
+beforeEach(() => {
+  directory = temporaryDirectory();
   path = join(directory, 'file');
 });
-afterEach(() => rm(directory, { recursive: true }));
 
 /** It looks whether it is in its place ten times a second at most. */
 const afterNextLook = (): Promise<void> => sleep(101);

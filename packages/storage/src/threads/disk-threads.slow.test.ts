@@ -1,9 +1,9 @@
-import { closeSync, fstatSync, mkdtempSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, fstatSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
+import { temporaryDirectory } from '../../../kernel/test/temporary-directory.js';
 import { withFullPool } from '../../test/full-pool.js';
 import { content, put, TemporaryStore } from '../../test/temporary-store.js';
 import { Stopwatch } from '../disk-time.js';
@@ -15,14 +15,13 @@ let directory: string;
 let store: TemporaryStore;
 const descriptors: number[] = [];
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'synod-threads-'));
+  directory = temporaryDirectory();
   store = new TemporaryStore();
 });
 afterEach(async () => {
   jest.restoreAllMocks();
   await store.remove();
   for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
-  rmSync(directory, { recursive: true });
 });
 
 function openFile(path: string): OpenedFile {

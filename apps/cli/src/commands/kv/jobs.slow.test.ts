@@ -1,7 +1,6 @@
 import { once } from 'node:events';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -9,6 +8,7 @@ import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { defineJob, openKv, runOnce, scheduleJob, type FullKv, type JobContext } from '@synod/kv';
 import { pauseJob, queueRun } from '@synod/kv/internal/job-commands';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../../test/run-main.js';
 import { exitCodes } from '../../exit-codes.js';
 
@@ -21,14 +21,11 @@ let folder: string;
 let address: string;
 let kv: FullKv;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-jobs-'));
+  folder = temporaryDirectory();
   [address] = (await freeAddresses(1)) as [string];
   kv = await openKv({ dataDirectory: folder, client: address, logger: quiet });
 });
-afterEach(async () => {
-  await kv.close();
-  await rm(folder, { recursive: true, force: true });
-});
+afterEach(() => kv.close());
 
 const jobs = (...args: string[]) => runMain('kv', 'jobs', ...args, '--connect', address);
 const json = async (...args: string[]) => JSON.parse((await jobs(...args, '--json')).stdout) as Record<string, unknown>;

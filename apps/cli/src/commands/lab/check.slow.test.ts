@@ -1,8 +1,7 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Judgement } from '@synod/lab/internal/check';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../../exit-codes.js';
 import { main } from '../../main.js';
 import { captureOutput, type CapturedOutput } from '../../../test/captured-output.js';
@@ -11,15 +10,14 @@ import { Workbench } from '../../../test/workbench.js';
 const before = process.cwd();
 let folder: string;
 let output: CapturedOutput;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-check-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   process.chdir(folder);
   output = captureOutput();
 });
-afterEach(async () => {
+afterEach(() => {
   jest.restoreAllMocks();
   process.chdir(before);
-  await rm(folder, { recursive: true, force: true });
 });
 
 const line = (process: number, type: string, f: string, key: string, value: unknown, time: number, tag?: unknown) =>

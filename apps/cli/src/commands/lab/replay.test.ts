@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import { replicaSystem } from '@synod/replica/simulation';
 import { writeSchedule, type Schedule } from '@synod/simulator';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../../exit-codes.js';
 import { runMain } from '../../../test/run-main.js';
 
@@ -21,11 +21,10 @@ const schedule: Schedule<Record<string, unknown>> = {
 let folder: string;
 let file: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-replay-'));
+  folder = temporaryDirectory();
   file = join(folder, 'trace.json');
   await writeFile(file, writeSchedule(schedule));
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
 
 /** The frames that `synod replay --step` shows for these lines of input, and what it says beside. */
 function step(...lines: readonly string[]): { frames: string[]; stderr: string } {

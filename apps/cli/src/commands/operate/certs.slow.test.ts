@@ -1,15 +1,5 @@
 import { generateKeyPairSync, webcrypto, X509Certificate } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
@@ -18,9 +8,10 @@ import { startRegisterServer, type RegisterServer } from '@synod/register-server
 import { startReplica } from '@synod/replica';
 import { loadRegisterConfig } from '@synod/tokens';
 import { RegisterConnection } from '@synod/transport/client';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../../test/run-main.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'synod-certs-'));
+const folder = temporaryDirectory();
 const at = (...parts: string[]) => join(folder, ...parts);
 const read = (...parts: string[]) => readFileSync(at(...parts), 'utf8');
 const pemOf = (directory: string, name: string) => ({
@@ -28,7 +19,6 @@ const pemOf = (directory: string, name: string) => ({
   cert: read(directory, `${name}.pem`),
   key: read(directory, `${name}.key`),
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
 
 describe('synod certs', () => {
   const certs = (directory: string, ...args: string[]) => runMain('certs', '--out', at(directory), ...args);

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { startReplica, type Replica, type ReplicaOptions } from '@synod/replica';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../../exit-codes.js';
 import { runMain } from '../../../test/run-main.js';
 
@@ -14,14 +14,11 @@ let folder: string;
 let started: Sum[];
 let a: string, b: string, c: string, d: string, e: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-members-'));
+  folder = temporaryDirectory();
   started = [];
   [a, b, c, d, e] = (await freeAddresses(5)) as [string, string, string, string, string];
 });
-afterEach(async () => {
-  await Promise.all(started.map((replica) => replica.stop()));
-  await rm(folder, { recursive: true, force: true });
-});
+afterEach(() => Promise.all(started.map((replica) => replica.stop())));
 
 async function start(id: string, options: Partial<ReplicaOptions<number, number>>): Promise<Sum> {
   let sum = 0;

@@ -1,7 +1,5 @@
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { defaultCluster, freePorts, type Cluster } from '@synod/cluster';
@@ -9,6 +7,7 @@ import { SynodError } from '@synod/kernel';
 import { startPaxosServer, type PaxosServer, type PaxosServerOptions } from '@synod/paxos-server';
 import { LedgerConnection } from '@synod/transport/client';
 import { adminService, GrpcHost, nodeService, type AdminBackend, type NodeBackend } from '@synod/transport/server';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { exitCodes } from '../../exit-codes.js';
 import { RegisterServers } from '../../../test/register-servers.js';
 import { runMain } from '../../../test/run-main.js';
@@ -93,16 +92,13 @@ describe('a server of the ledger', () => {
     running.set(id, await startPaxosServer({ cluster, id, dataDirectory, ...options }));
   }
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'synod-replace-'));
+    folder = temporaryDirectory();
     const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     cluster = defaultCluster(3, { addresses });
     await Promise.all(cluster.servers.map(({ id }) => start(id)));
     await Promise.all(addresses.map(untilReady));
   });
-  afterAll(async () => {
-    await Promise.all([...running.values()].map((server) => server.stop()));
-    await rm(folder, { recursive: true, force: true });
-  });
+  afterAll(() => Promise.all([...running.values()].map((server) => server.stop())));
 
   async function untilReady(address: string): Promise<void> {
     const calls = new LedgerConnection(address);

@@ -1,20 +1,18 @@
 // `synod status` for a store whose server runs, while nothing gets through to its peer port.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { openKv } from '@synod/kv';
 import { cleanup } from '@synod/rpc/testing';
 import { Relay } from '@synod/transport/testing';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../../test/run-main.js';
 import type { ClusterStatus } from './status-answer.js';
 
 const opened = cleanup(afterEach);
 
 test('a server that answers at its client port or socket is said to run, and the network is blamed', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'synod-firewall-'));
-  opened({ close: () => rm(folder, { recursive: true, force: true, maxRetries: 5 }) });
+  const folder = temporaryDirectory();
   const addresses = await freeAddresses(6);
   const firewalls = await Promise.all(addresses.slice(0, 3).map(async (to) => opened(await Relay.before(to))));
   const servers = firewalls.map(({ address }, i) => ({ id: `S${i + 1}`, address }));

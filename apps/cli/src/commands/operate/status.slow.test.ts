@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { ownBuild } from '@synod/kernel/internal/build-info';
@@ -11,6 +10,7 @@ import { defaultCluster, freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { startPaxosServer } from '@synod/paxos-server';
 import { startReplica } from '@synod/replica';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { RegisterServers } from '../../../test/register-servers.js';
 import { runMain } from '../../../test/run-main.js';
 import type { ClusterStatus } from './status-answer.js';
@@ -20,14 +20,11 @@ const timeoutMs = 60_000;
 
 let folder: string;
 let cleanUp: (() => unknown)[];
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-status-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   cleanUp = [];
 });
-afterEach(async () => {
-  await Promise.all(cleanUp.map(async (step) => step()));
-  await rm(folder, { recursive: true, force: true, maxRetries: 5 });
-});
+afterEach(() => Promise.all(cleanUp.map(async (step) => step())));
 
 /** Runs `synod status --json` until it exits with this code, and with servers in these states. */
 function untilStatus(code: number, states: string, ...flags: string[]): Promise<ClusterStatus> {

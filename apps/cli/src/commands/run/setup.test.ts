@@ -1,19 +1,18 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { defaultCluster, writeCluster } from '@synod/cluster';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { setUp, type RunOptions } from './setup.js';
 
 const before = process.cwd();
 let folder: string;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'synod-setup-'));
+beforeEach(() => {
+  folder = temporaryDirectory();
   process.chdir(folder);
 });
-afterEach(async () => {
+afterEach(() => {
   process.chdir(before);
-  await rm(folder, { recursive: true, force: true });
 });
 
 const nothing: RunOptions = { servers: undefined, config: undefined, initial: undefined, data: undefined };

@@ -1,10 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import type { LocalLog } from '@synod/ledger';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../../../test/captured-output.js';
 import { FakeOperator } from '../../../test/fake-operator.js';
@@ -15,7 +13,7 @@ let folder: string;
 let screen: Screen;
 let fake: FakeOperator;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-menu-'));
+  folder = temporaryDirectory();
   screen = new Screen(folder, { toStderr: false });
   fake = new FakeOperator();
 });
@@ -23,7 +21,6 @@ afterEach(() => {
   jest.restoreAllMocks();
   fake.close();
   screen.close();
-  rmSync(folder, { recursive: true });
 });
 
 /** The output of printing this log as that of S1, and then killing S2. */

@@ -1,10 +1,10 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { loadScheme } from '@synod/tokens';
 import type { ApplyOrder } from '@synod/transport/internal/apply-layout';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { FakeRegisters } from '../../../test/fake-registers.js';
 
 /** The next change of the layout fails with this error. Dry runs always succeed. */
@@ -26,7 +26,7 @@ let scheme: InstanceType<typeof TokenScheme>;
 beforeEach(async () => {
   failure = undefined;
   missing = [];
-  folder = await mkdtemp(join(tmpdir(), 'synod-scheme-'));
+  folder = temporaryDirectory();
   file = join(folder, 'tokens.yaml');
   const servers = [1, 2].map((n) => ({ id: `R${n}`, address: `h:${n}` }));
   await writeFile(join(folder, 'cluster.yaml'), JSON.stringify({ cluster: 'fake', servers, tokens: 'tokens.yaml' }));
@@ -34,10 +34,9 @@ beforeEach(async () => {
   cluster = new FakeRegisters();
   scheme = new TokenScheme(cluster, join(folder, 'cluster.yaml'));
 });
-afterEach(async () => {
+afterEach(() => {
   cluster.board.close();
   cluster.client.close();
-  await rm(folder, { recursive: true });
 });
 
 const idsInFile = async () => (await loadScheme(file)).tokens.map(({ id }) => id);

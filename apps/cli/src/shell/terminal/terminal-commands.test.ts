@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
+import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { commands } from '../menu/commands.js';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../../../test/captured-output.js';
@@ -14,13 +12,12 @@ let folder: string;
 let screen: Screen;
 let fake: FakeOperator;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'synod-terminal-'));
+  folder = temporaryDirectory();
   screen = new Screen(folder, { toStderr: false });
 });
 afterEach(() => {
   fake.close();
   screen.close();
-  rmSync(folder, { recursive: true });
 });
 
 const open = (options?: FakeOperatorOptions): TerminalCommands => {

@@ -1,9 +1,9 @@
 // A script with `overlap: 'skip'` that starts while an earlier run is open.
 import { spawnSync } from 'node:child_process';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
+import { temporaryDirectory } from '../../../../kernel/test/temporary-directory.js';
 import { never, settled, startWorkers } from '../../../test/workers.js';
 import type { FullKv } from '../../protocol/api.js';
 import { defineJob } from '../../define-job.js';
@@ -12,9 +12,6 @@ import { openKv } from '../../open-kv.js';
 const options = { overlap: 'skip', ttl: 2, pauseMs: 0 } as const;
 const mondayKey = 'run-once/open/invoices/monday';
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
-
-const folders: string[] = [];
-afterEach(() => Promise.all(folders.splice(0).map((folder) => rm(folder, { recursive: true }))));
 
 /** Resolves to the runs that it has done. */
 async function runTuesday(kv: FullKv) {
@@ -53,8 +50,7 @@ test('it does not trust the lock of a process of this host that has exited', asy
 test.each([true, false])(
   'it does not trust a lock from before it started the store (shared: %s)',
   async (shared) => {
-    const folder = await mkdtemp(join(tmpdir(), 'synod-attendance-'));
-    folders.push(folder);
+    const folder = temporaryDirectory();
     await using first = await openKv({ dataDirectory: join(folder, 'data'), logger });
     // The copy is what a crash in the task would leave.
     const copy = () => cp(join(folder, 'data'), join(folder, 'crashed'), { recursive: true });

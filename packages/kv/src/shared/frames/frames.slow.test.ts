@@ -1,8 +1,6 @@
 // A real client and port of frames on a local socket, with handlers that the tests control.
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -12,6 +10,7 @@ import { until } from '@synod/kernel/testing';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import { Backlog, defaultLimits, type GrpcService } from '@synod/rpc/server';
 import { cleanup } from '@synod/rpc/testing';
+import { temporaryDirectory } from '../../../../kernel/test/temporary-directory.js';
 import { pb } from '../../protocol/protocol.js';
 import type { FrameCall } from './frame-call.js';
 import { FramePort, type FramePortOptions } from './frame-port.js';
@@ -35,7 +34,7 @@ function bytesOf({ kind, call, payload }: Frame): Buffer {
 const openEcho = bytesOf({ kind: kinds.open, call: 1, payload: Buffer.from(`\0${echo.path}`) });
 
 async function serve(limits: Partial<FramePortOptions['limits']> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-frames-'));
+  const folder = temporaryDirectory();
   const path = join(folder, 'frames');
   const calls: FrameCall[] = [];
   const answers: (() => void)[] = [];
@@ -65,7 +64,6 @@ async function serve(limits: Partial<FramePortOptions['limits']> = {}) {
     async close() {
       server.close();
       await port.close(0);
-      rmSync(folder, { recursive: true });
     },
   });
   async function client() {
