@@ -5,14 +5,12 @@ import { devNull } from 'node:os';
 import { SynodError } from './errors.js';
 
 /**
- * The free descriptors that the largest parts need, which are the store's server and the shared store. Node opens up to
- * about 18 of their files at once. That peak varies between runs, and grows with the modules, so every such count
- * leaves at least a third of its peak as a margin.
+ * The free descriptors that the largest part needs, which is the store's server. Node opens up to about 18 of its files
+ * at once. That peak varies between runs, and grows with the modules, so every such count leaves a margin.
  *
- * This one must not exceed 32, which is what `ulimit -n 64` leaves to a program in a terminal with ten files of its
- * own. If a part needs more, import it in steps.
+ * A higher count refuses programs that run today under a low `ulimit -n`. If a part needs more, import it in steps.
  */
-const mostOpenFiles = 28;
+const mostOpenFiles = 26;
 
 /**
  * Returns a function that imports `part` through `load`, once. It rejects with `SynodError`: `unavailable` while the

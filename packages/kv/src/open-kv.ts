@@ -25,9 +25,16 @@ import { logRefusals } from './server/refusal-log.js';
 const importClient = lateImport('the remote client', () => import('./client/remote/port-backend.js'), {
   neededFiles: 16,
 });
-const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'));
+// The next two import a common part first, because Node would otherwise open up to 27 files at once instead of 17.
+const importShared = lateImport(
+  'the shared store',
+  async () => {
+    await import('@synod/server/internal/shared-directory');
+    return import('./shared/open-shared.js');
+  },
+  { neededFiles: 20 },
+);
 const importServer = lateImport("the store's server", async () => {
-  // A part of the server is imported first, because Node would otherwise open about 27 files at once instead of 16.
   await import('@synod/server/internal/shared-directory');
   const { startNode } = await import('./server/start-node.js');
   const { writeOwnBackup } = await import('./server/own-backup.js');

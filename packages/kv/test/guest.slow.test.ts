@@ -69,6 +69,11 @@ test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'clust
   },
 );
 
+test("a shared store's owner writes a backup under `ulimit -n 86`, with ten files of its own", async () => {
+  const options = { dataDirectory: temporaryDirectory(), shared: true };
+  expect(await run('ten-own-files', 'owner', { options, backsUp: true }, 86)).toBe('done');
+});
+
 test.each(['disk', 'owner'])('a backup succeeds after one has lacked descriptors: %s', async (kind) => {
   expect(await run('backup-without-descriptors', kind)).toBe('done');
 });

@@ -6,8 +6,8 @@ import { after, realClock } from '../common/clock.js';
 
 /** A script that ends before this has never paid for the load, and a deploy rarely comes sooner. */
 const delayMs = 2_000;
-/** Node opens up to about 33 files at once while it imports an owner's gRPC and HTTP gateway. The rest is a margin. */
-const neededFiles = 44;
+/** Node opens up to about 22 files at once while it imports an owner's gRPC and HTTP gateway. The rest is a margin. */
+const neededFiles = 32;
 /**
  * Whether this module runs in a sandbox with globals of its own, as in a Jest test. No deploy comes there, but a timer
  * may outlive the test, and the sandbox then refuses to load anything.

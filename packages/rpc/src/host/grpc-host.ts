@@ -6,6 +6,7 @@ import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { Episode } from '@synod/kernel/internal/episode';
 import { mayHaveFakeTimers, realTime } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
+import type { Gateway } from '../gateway/gateway.js';
 import { provideGrpc } from '../grpc/provide.js';
 import type { Backlog } from '../session/backlog.js';
 import { joinWrites, readFast } from '../stream/fast-path.js';
@@ -146,7 +147,7 @@ export class GrpcHost {
     const limits = { ...defaultLimits, ...options.limits };
     const { services, etcdVersion } = options;
     const gateway = etcdVersion
-      ? new (await import('../gateway/gateway.js')).Gateway(services, etcdVersion, limits, options.probedState)
+      ? new (await importGateway())(services, etcdVersion, limits, options.probedState)
       : undefined;
     const host = new GrpcHost(options, limits);
     if (gateway) gateway.onOverload = host.#onOverload;
@@ -284,6 +285,13 @@ function handlersOf(
     };
   }
   return fast;
+}
+
+/** Its library's largest part comes first, because Node would otherwise open about 29 files at once instead of 18. */
+async function importGateway(): Promise<typeof Gateway> {
+  await import('@bufbuild/protobuf/wkt');
+  const gateway = await import('../gateway/gateway.js');
+  return gateway.Gateway;
 }
 
 function countedByItself({ name, countsItself = [] }: GrpcService): string[] {
