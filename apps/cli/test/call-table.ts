@@ -11,6 +11,10 @@ export function triedBank(client: SynodClient, unique: string): TriedClient {
   const account = 'ann';
   const payment = { from: account, to: 'ben', amount: 1n };
   const transfer = { ...payment, id: unique };
+  const group = [
+    { ...payment, id: `${unique}/payment` },
+    { ...payment, id: `${unique}/fee`, memo: 'fee' },
+  ];
   const paying = { ...options, short: 'reject', durability: 'local', gather: [server] };
   const reading = { ...options, requireMajority: true };
   const opened = { id: unique, home: server };
@@ -30,6 +34,10 @@ export function triedBank(client: SynodClient, unique: string): TriedClient {
     transfer: [ledger.transfer.bind(ledger), { transfer, options: paying }],
     'transfer with a memo': [ledger.transfer.bind(ledger), { transfer: { ...transfer, memo: 'rent' } }],
     transferBatch: [ledger.transferBatch.bind(ledger), { transfers: [transfer], options }],
+    transferGroup: [
+      ledger.transferGroup.bind(ledger),
+      { transfers: group, options: { ...options, durability: 'local', gather: [server] } },
+    ],
     openAccount: [ledger.openAccount.bind(ledger), { account: opened, options: { ...options, server } }],
     openAccounts: [ledger.openAccounts.bind(ledger), { accounts: [opened], options }],
     accounts: [ledger.accounts.bind(ledger), { options }],

@@ -69,6 +69,21 @@ describe('a session that is cut', () => {
     await unknown;
   });
 
+  test("an earlier release's answer to a group becomes `refused`, which is definite unless a try was lost", async () => {
+    const { banks, stop, start, client } = await cluster(2);
+    const bank = banks[0]!;
+    const ledger = await ready(client());
+    bank.hold();
+    const lost = expect(ledger.transferGroup([transfer])).rejects.toMatchObject({ code: 'refused', definite: false });
+    await arrived(bank, 1);
+    await stop(0);
+    bank.release();
+    bank.refusal = new SynodError('invalid_argument', 'transfer.id is empty');
+    await start(0);
+    await lost;
+    await expect(ledger.transferGroup([transfer])).rejects.toMatchObject({ code: 'refused', definite: true });
+  });
+
   test('a refusal after that says nothing of the try that was lost, except of what can never be', async () => {
     const { banks, stop, start, client } = await cluster(2);
     const bank = banks[0]!;
