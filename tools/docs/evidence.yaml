@@ -325,6 +325,14 @@
       name: 'however many transfers were decided since, and blocks hold them all'
     - file: packages/ledger/src/at-most-once.test.ts
       name: 'after it was refused, though the money has come since'
+- guarantee: 'Whole groups.'
+  tests:
+    - file: packages/lab/e2e/transfer-groups.processes.test.ts
+      name: 'each group lies whole in one block or is rejected'
+    - file: apps/cli/test/transfer-groups.slow.test.ts
+      name: 'is otherwise rejected whole, which uses up all its ids'
+    - file: packages/ledger/src/groups.test.ts
+      name: 'a promise that would end inside a group holds all of it'
 - guarantee: 'Transfer order.'
   tests:
     - file: packages/ledger/src/deciding.test.ts
