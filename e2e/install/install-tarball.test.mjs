@@ -61,7 +61,8 @@ describe('in a project with React 19.0.0', () => {
 
   function openTerminal() {
     const args = ['up', '--tokens', '--no-ledger'];
-    pty = new Pty(join(binOf(project), 'synod'), args, { directory: project, env: { HOME: project } });
+    // The rows must hold an error with its stack, whose paths are long.
+    pty = new Pty(join(binOf(project), 'synod'), args, { rows: 60, directory: project, env: { HOME: project } });
   }
 
   test('the terminal UI works, and the project keeps its React', async () => {
