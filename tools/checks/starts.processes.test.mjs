@@ -144,6 +144,7 @@ test('libraries and servers have no `import()` but the known ones', () => {
     }
   }
   const ofStart = [
+    '@synod/server/internal/shared-directory',
     'shared/open-shared.js',
     'shared/attach.js',
     'server/own-backup.js',
@@ -153,6 +154,7 @@ test('libraries and servers have no `import()` but the known ones', () => {
   const ofStartOrTakeover = [
     'server/start-node.js',
     'owner-sockets.js',
+    '@bufbuild/protobuf/wkt',
     'gateway/gateway.js',
     'classic-level',
     'fs-native-extensions',

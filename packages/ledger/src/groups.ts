@@ -13,8 +13,6 @@
 import type { Outcome } from './encoding/records.js';
 import { sameTransfer, type Transfer } from './transfer.js';
 
-export const maxGroupLength = 100;
-
 /** A single transfer, or a group that begins with it if `others` is present. */
 export interface TransferOrGroup {
   readonly transfer: Transfer;
@@ -36,11 +34,6 @@ export function sameTransfers(a: readonly Transfer[], b: readonly Transfer[]): b
 /** What an executed part stores as its `reason`. The text is part of the stored data, and must never change. */
 export function groupMark(index: number, length: number): string {
   return `part ${index + 1} of ${length} of a group`;
-}
-
-/** The `reason` that callers and logs show, which is never a `groupMark`. */
-export function shownReason({ status, reason }: Pick<Outcome, 'status' | 'reason'>): string {
-  return status === 'rejected' ? reason : '';
 }
 
 /** The outcome that answers for a whole group, given those of its parts. */

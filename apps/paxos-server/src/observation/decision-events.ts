@@ -7,7 +7,7 @@ import {
   type OutcomeRecord,
   type PendingRecord,
 } from '@synod/ledger';
-import { shownReason } from '@synod/ledger/internal/groups';
+import { shownReason } from '@synod/ledger/internal/transfer-reasons';
 import { indexKeys } from '@synod/ledger/internal/statement-index';
 import { showBallot } from '@synod/paxos';
 import type { EventLog } from '@synod/server';

@@ -22,6 +22,9 @@ export const reasonPhrases = {
   withdrawn: 'withdrawn',
 } as const;
 
+/** A longer group is refused. The client, which loads only this module, checks that too. */
+export const maxGroupLength = 100;
+
 const behindPending = new RegExp(`^\\d+ ${reasonPhrases.pendingBefore}`);
 
 /**
@@ -38,4 +41,9 @@ export function reasonCodeOf(reason: string): ReasonCode | undefined {
   // The name of the account may contain any phrase, so the end of the text is looked at first.
   if (/, \d+ needed$/.test(reason)) return 'insufficient_funds';
   return reason.includes(reasonPhrases.notHeardFrom) ? 'incomplete_round' : 'insufficient_funds';
+}
+
+/** The `reason` of an outcome that callers and logs show. An executed part of a group stores its `groupMark` there. */
+export function shownReason({ status, reason }: { readonly status: string; readonly reason: string }): string {
+  return status === 'rejected' ? reason : '';
 }

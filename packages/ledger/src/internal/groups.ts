@@ -1,1 +1,0 @@
-export { maxGroupLength, shownReason } from '../groups.js';
