@@ -18,3 +18,5 @@ export { Inspection } from './inspection.js';
 export { isLocked } from './lock.js';
 export { syncPath } from './sync-path.js';
 export { diskIoModes, type CheckpointLimits } from './level-storage.js';
+/** @internal */
+export { spoolName, TemporaryRoom } from './temporary-room.js';

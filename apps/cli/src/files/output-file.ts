@@ -14,9 +14,8 @@ import { basename, dirname, isAbsolute, join, sep } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { SynodError } from '@synod/kernel';
 import { emptied, openWritable } from '@synod/server/writable';
-import { syncPath } from '@synod/storage';
+import { spoolName, syncPath } from '@synod/storage';
 import { renameWhenFree } from '@synod/storage/internal/portable-files';
-import { spoolName } from '@synod/storage/internal/temporary-room';
 import { remove, undoOnFailure, withTemporaryDirectory } from './undo.js';
 
 /** Writes a regular file, which it may also read back. A file that `isSpooled` is in the system's temporary directory. */
