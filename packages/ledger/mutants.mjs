@@ -9,6 +9,7 @@ const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
 const diskSearch = 'src/disk-search.slow.test.ts';
 const gather = 'src/gather.test.ts';
+const groups = 'src/groups.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
@@ -849,29 +850,35 @@ const directed = [
   },
 ];
 
+// The rules of `src/groups.ts`. The transport has the mutant of the sixth.
+const firstAmount = {
+  rule: 'a group is executed in one step',
+  file: 'src/state/ledger-state.ts',
+  find: '>= totalOf(asked);',
+  replace: '>= totalOf({ transfer: asked.transfer });',
+};
+const firstId = {
+  rule: 'a group has one decision',
+  file: 'src/state/waiting.ts',
+  find: 'this.#groups.set(transferKey(other), item);',
+  replace: 'this.#groups.delete(transferKey(other));',
+};
 const oneBlock = { rule: 'a group lies in one block', file: '../paxos/src/log/local-log.ts' };
 const cutPromise = {
   ...oneBlock,
   find: 'firstLeftOut <= this.#lastTied',
   replace: 'firstLeftOut > this.#last + this.#lastTied + 1',
 };
+const anyMark = {
+  rule: 'the ids of a group are all new, or repeat it whole',
+  file: 'src/groups.ts',
+  find: 'outcome.reason === groupMark(i, parts.length);',
+  replace: "outcome.reason !== '';",
+};
 
-/** The rules of `src/groups.ts`. The transport has the mutant of the sixth. */
-const ofGroups = [
-  {
-    name: 'a group of which only the first amount is checked',
-    rule: 'a group is executed in one step',
-    file: 'src/state/ledger-state.ts',
-    find: '>= totalOf(asked);',
-    replace: '>= totalOf({ transfer: asked.transfer });',
-  },
-  {
-    name: 'a waiting group that holds only its first id',
-    rule: 'a group has one decision',
-    file: 'src/state/waiting.ts',
-    find: 'this.#groups.set(transferKey(other), item);',
-    replace: 'this.#groups.delete(transferKey(other));',
-  },
+const ofSimulatedGroups = [
+  { ...firstAmount, name: 'a group of which only the first amount is checked' },
+  { ...firstId, name: 'a waiting group that holds only its first id' },
   { ...cutPromise, name: 'a promise that ends inside a group' },
   { ...oneBlock, name: 'ties that a restart forgets', find: '      this.#lastTied = sequence;\n', replace: '' },
   {
@@ -881,14 +888,15 @@ const ofGroups = [
     find: '(!isTied && isFullBefore(sequence, run))',
     replace: '(isTied && isFullBefore(sequence, run))',
   },
-  {
-    name: 'a repeat that omits the fee, and succeeds',
-    rule: 'the ids of a group are all new, or repeat it whole',
-    file: 'src/groups.ts',
-    find: 'outcome.reason === groupMark(i, parts.length);',
-    replace: "outcome.reason !== '';",
-  },
+  { ...anyMark, name: 'a repeat that omits the fee, and succeeds' },
 ].map((mutant) => ({ ...mutant, killedBy: { file: simulation, test: '3 servers' } }));
+
+const ofScriptedGroups = [
+  { ...firstAmount, name: 'a scripted group that overdraws', killedBy: { file: groups, test: 'is rejected whole' } },
+  { ...firstId, name: 'a scripted fee that is paid twice', killedBy: { file: groups, test: 'the id of every part' } },
+  { ...cutPromise, name: 'a scripted promise without the fee', killedBy: { file: groups, test: 'holds all of it' } },
+  { ...anyMark, name: 'a scripted repeat that is short', killedBy: { file: groups, test: 'omits the last part' } },
+];
 
 /** The mistakes of the bank's Paxos, with their paths as seen from this package. */
 const inPaxos = ofPaxos.map((mutant) => ({ ...mutant, file: `../paxos/${mutant.file}` }));
@@ -902,7 +910,8 @@ function byEveryOrder(list, name, test) {
 
 export const mutants = [
   ...directed,
-  ...ofGroups,
+  ...ofSimulatedGroups,
+  ...ofScriptedGroups,
   {
     ...cutPromise,
     name: 'a promise that ends inside a group, beside an operator',
