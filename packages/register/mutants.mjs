@@ -1264,7 +1264,7 @@ const directed = [
     file: 'src/coordinator/reader.ts',
     find: 'missed && isNewer(missed, own) ?',
     replace: 'missed && !isNewer(missed, own) ?',
-    killedBy: { file: largeValues, test: 'once a late reply has shown its size' },
+    killedBy: { file: largeValues, test: 'is remembered beyond a read that gets no reply' },
   },
   {
     name: 'a small call that waits as long as a large one',
