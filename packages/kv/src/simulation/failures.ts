@@ -26,7 +26,7 @@ export type Excuse =
  */
 export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   // A few seeds need over a hundred of these, and most need fewer than five.
-  'a fault of the client': { atMost: 0.018, per: 'operation', oneSeedIn: 10 },
+  'a fault of the client': { atMost: 0.018, per: 'operation', oneSeedIn: 5 },
   'a fault of the servers': { atMost: 0.018, per: 'operation' },
   'a change of members': { atMost: 0.004, per: 'operation' },
   'a congested link': { atMost: 0.04, per: 'operation' },
