@@ -20,7 +20,9 @@ let cluster;
 /** Today's client. @type {import('@synod/client').SynodClient} */
 let client;
 
-beforeAll(() => void (released = buildRelease('bf7976a1')));
+beforeAll(() => {
+  released = buildRelease('bf7976a1');
+});
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'synod-groups-'));
   const { files } = systems.ledger;

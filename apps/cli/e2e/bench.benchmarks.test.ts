@@ -6,7 +6,9 @@ import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from '../test/run-main.js';
 
 let data: string;
-beforeAll(() => void (data = temporaryDirectory()));
+beforeAll(() => {
+  data = temporaryDirectory();
+});
 
 describe('each benchmark runs, does something, loses nothing and leaves nothing', () => {
   test.each([

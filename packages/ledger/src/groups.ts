@@ -31,7 +31,7 @@ export function sameTransfers(a: readonly Transfer[], b: readonly Transfer[]): b
   return a.length === b.length && a.every((transfer, i) => sameTransfer(transfer, b[i]!));
 }
 
-/** What an executed part stores as its `reason`. The text is part of the stored data, and must never change. */
+/** Returns the text that an executed part of a group stores as its `reason`. It is stored data, and must never change. */
 export function groupMark(index: number, length: number): string {
   return `part ${index + 1} of ${length} of a group`;
 }

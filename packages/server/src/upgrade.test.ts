@@ -6,7 +6,9 @@ import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 import { openStore, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 
 let directory: string;
-beforeEach(() => void (directory = temporaryDirectory()));
+beforeEach(() => {
+  directory = temporaryDirectory();
+});
 
 function open(format: string, run?: StoreUpgrade['run'], configuration = 'same') {
   const made: StoreConfiguration = {

@@ -17,7 +17,7 @@ export const spoolName = 'output';
 /** The folder of one command. It holds copies or a spooled output, but a folder of `synod up` has such a name too. */
 const commandFolder = /^synod-\w{6}$/;
 
-/** What one command may write below one temporary directory. */
+/** Decides how much one command may write below a temporary directory, so that a store on that disk keeps its reserve. */
 export class TemporaryRoom {
   readonly #directory: string;
   readonly #sources: readonly string[];

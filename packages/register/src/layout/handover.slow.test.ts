@@ -1,4 +1,4 @@
-// What a change of layout sends, and how long it keeps the keys sealed. All times are simulated.
+// These tests check what a change of layout sends, and how long it keeps the keys sealed. All times are simulated.
 import { expect, test } from '@jest/globals';
 import { nodesUpTo, Simulation } from '@synod/simulator';
 import { registerMachine } from '../machine.js';

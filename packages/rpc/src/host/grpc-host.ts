@@ -287,7 +287,10 @@ function handlersOf(
   return fast;
 }
 
-/** Its library's largest part comes first, because Node would otherwise open about 29 files at once instead of 18. */
+/**
+ * Imports the HTTP gateway in two steps. Protobuf's well-known types come first, because Node would otherwise open about
+ * 29 files at once instead of 18.
+ */
 async function importGateway(): Promise<typeof Gateway> {
   await import('@bufbuild/protobuf/wkt');
   const gateway = await import('../gateway/gateway.js');
