@@ -593,6 +593,7 @@ export const differences = {
   ],
   '59ee8f70': [ownVersion],
   bf7976a1: [ownVersion],
+  '2d04e986': [ownVersion],
 };
 
 /**

@@ -14,6 +14,7 @@ export const releases = [
   '633e6b2b',
   '59ee8f70',
   'bf7976a1',
+  '2d04e986',
 ];
 
 /** Those whose programs and servers are run. A night takes only the newest. */

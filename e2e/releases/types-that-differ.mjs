@@ -148,4 +148,5 @@ export const reviewedTypeChanges = {
   '633e6b2b': [],
   '59ee8f70': [],
   bf7976a1: [],
+  '2d04e986': [],
 };

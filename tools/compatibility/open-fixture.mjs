@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
-import { everySecond, jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
+import { everySecond, groupOf, jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
 import { removeSync } from '../build/remove-sync.mjs';
 
 /**
@@ -136,6 +136,14 @@ const continueWith = {
     const transfer = { id: 'all', from: 'first-opened', to: 'new', amount, memo: 'everything' };
     expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ committed: true });
     expect(await ledger.balance('first-opened')).toMatchObject({ spendable: 0n });
+  },
+  async groups({ client: { ledger } }, { balances }) {
+    // Only the stored marks show that these two transfers were no group.
+    const mixed = [...groupOf('second-committed', 10n).slice(1), ...groupOf('second-local', 5n).slice(0, 1)];
+    await expect(ledger.transferGroup(mixed)).rejects.toMatchObject({ code: 'id_conflict' });
+    const everything = groupOf('new', BigInt(balances.alice.spendable) - 1n);
+    expect(await ledger.transferGroup(everything, { durability: 'committed' })).toMatchObject({ committed: true });
+    expect(await ledger.balance('alice')).toMatchObject({ committed: 0n, spendable: 0n });
   },
   async layout({ client, synod, addressOf }, { registers }) {
     const register = client.register('moved/first-before');

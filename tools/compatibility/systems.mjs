@@ -18,6 +18,14 @@ import { ids } from './cluster.mjs';
 export const phases = /** @type {const} */ (['first', 'second']);
 
 const accounts = { alice: 'S1', bob: 'S2', carol: 'S3', dave: 'S1' };
+/** @type {System['files']} */
+const ledgerFiles = (servers) => ({
+  'cluster.yaml': {
+    cluster: 'fixture',
+    servers,
+    ledger: { accounts: Object.entries(accounts).map(([id, home]) => ({ id, home })) },
+  },
+});
 /** @type {(phase: string) => Parameters<import('@synod/client').LedgerClient['transfer']>[]} */
 const transfersOf = (phase) => [
   [{ id: `${phase}-committed`, from: 'carol', to: 'bob', amount: 11n }, { durability: 'committed' }],
@@ -35,6 +43,23 @@ const transfersWithMemosOf = (phase) => [
   [{ id: `${phase}-gift`, from: 'S1', to: `${phase}-opened`, amount: 30n, memo: 'größe' }, { durability: 'committed' }],
   [{ id: `${phase}-rent`, from: `${phase}-opened`, to: 'S3', amount: 9n, memo: phase }, { durability: 'committed' }],
   [{ id: `${phase}-local`, from: `${phase}-opened`, to: 'S1', amount: 2n, memo: 'in no block yet' }, {}],
+];
+
+/**
+ * A payment by alice, and its fee.
+ *
+ * @param {string} id
+ * @param {bigint} amount
+ */
+export const groupOf = (id, amount) => [
+  { id, from: 'alice', to: 'bob', amount },
+  { id: `${id}/fee`, from: 'alice', to: 'carol', amount: 1n, memo: 'fee' },
+];
+/** @type {(phase: string) => Parameters<import('@synod/client').LedgerClient['transferGroup']>[]} */
+const groupsOf = (phase) => [
+  [groupOf(`${phase}-committed`, 10n), { durability: 'committed' }],
+  [groupOf(`${phase}-refused`, 300n), {}],
+  [groupOf(`${phase}-local`, 5n), {}],
 ];
 
 /** The registers at the founding, after each phase, and after a test's own change. Each moves the writer. */
@@ -80,13 +105,7 @@ const leases = {
 /** @type {Record<string, System>} */
 export const systems = {
   ledger: {
-    files: (servers) => ({
-      'cluster.yaml': {
-        cluster: 'fixture',
-        servers,
-        ledger: { accounts: Object.entries(accounts).map(([id, home]) => ({ id, home })) },
-      },
-    }),
+    files: ledgerFiles,
     async write({ client: { ledger } }, phase) {
       for (const [transfer, options] of transfersOf(phase)) await ledger.transfer(transfer, options);
     },
@@ -214,6 +233,25 @@ export const systems = {
         logs: await each(ids, (id) => ledger.log(id)),
         balances: await each(names, (account) => ledger.balance(account)),
         statements: await each(names, (account) => collect(ledger.statement(account))),
+      };
+    },
+  },
+  /** A ledger with groups of transfers: in a block, rejected, and in a local log. */
+  groups: {
+    runsOn: 'ledger',
+    files: ledgerFiles,
+    async write({ client: { ledger } }, phase) {
+      for (const [group, options] of groupsOf(phase)) await ledger.transferGroup(group, options);
+    },
+    async observe({ client: { ledger } }) {
+      const blocks = await agreed((id) => collect(ledger.blocks(id)));
+      const repeats = [];
+      for (const [group] of phases.flatMap(groupsOf)) repeats.push(await ledger.transferGroup(group));
+      return {
+        blocks,
+        repeats,
+        logs: await each(ids, (id) => ledger.log(id)),
+        balances: await each(Object.keys(accounts), (account) => ledger.balance(account)),
       };
     },
   },
