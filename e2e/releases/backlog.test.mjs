@@ -49,6 +49,7 @@ test.each([
   ['0.10.0', '633e6b2b'],
   ['0.11.0', '59ee8f70'],
   ['0.12.0', 'bf7976a1'],
+  ['0.13.0', '2d04e986'],
 ])(
   'workers of %s and of today share a backlog under kills, with no overlap, repeat or falling token',
   async (_version, commit) => {

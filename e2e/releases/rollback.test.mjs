@@ -1,4 +1,4 @@
-// A deploy can be rolled back. Today's code adds no stored format to those of 0.12.0, so that release opens all it writes.
+// A deploy can be rolled back. Today's code adds no stored format to those of 0.13.0, so that release opens all it writes.
 import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ let directory;
 const hosts = [];
 
 beforeAll(() => {
-  released = buildRelease('bf7976a1');
+  released = buildRelease('2d04e986');
 }, buildTimeoutMs);
 
 beforeEach(() => {
@@ -32,10 +32,12 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-describe('0.12.0 opens a cluster of today, finds everything, and takes new writes', () => {
+describe('0.13.0 opens a cluster of today, finds everything, and takes new writes', () => {
   test.each([
     ['ledger', 'restored'],
     ['accounts', 'killed'],
+    ['groups', 'killed'],
+    ['groups', 'restored'],
     ['registers', 'recovered'],
     ['layout', 'stopped'],
     ['snapshots', 'rejoined'],
@@ -58,7 +60,7 @@ describe('0.12.0 opens a cluster of today, finds everything, and takes new write
   });
 });
 
-describe('0.12.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
+describe('0.13.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
   test.each(['stop', 'kill'])('after a %s', async (end) => {
     const store = await open(repository, { system: 'kv' });
     const contents = await fill(store);
@@ -130,7 +132,7 @@ test(
   buildTimeoutMs,
 );
 
-test('0.12.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
+test('0.13.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
   const writer = await open(repository, { system: 'replica' });
   const outcomes = await writer.call('submitValues', 'in the snapshot');
   await writer.call('takeSnapshot');

@@ -32,6 +32,7 @@ describeOnLinux.each([
   ['0.10.0', '633e6b2b'],
   ['0.11.0', '59ee8f70'],
   ['0.12.0', 'bf7976a1'],
+  ['0.13.0', '2d04e986'],
 ])('with %s', (_version, commit) => {
   const old = released(commit);
   describe.each([
