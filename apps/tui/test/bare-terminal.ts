@@ -18,4 +18,9 @@ export class BareTerminal {
   press(keys: string): void {
     this.#keys.write(keys);
   }
+
+  /** Ends the input, as a closed terminal does. */
+  close(): void {
+    this.#keys.end();
+  }
 }
