@@ -51,6 +51,24 @@ test('Yarn with node_modules installs libraries and commands that work', async (
   await tryProject(project);
 });
 
+test("beside React 18 and legacy-peer-deps, the manual's remedy repairs the terminal UI", async () => {
+  const page = readFileSync(join(repository, 'docs/start/installing.md'), 'utf8');
+  const [, remedy] = /`legacy-peer-deps`.*?`(--.*?)`/.exec(page);
+  const project = await npmInstall(['--legacy-peer-deps', '--save-exact', 'react@18.3.1', tarball]);
+  const flags = ['--legacy-peer-deps', '--prefer-offline', '--no-audit', '--no-fund'];
+  await run('npm', ['uninstall', 'synod', ...flags], project);
+  await run('npm', ['install', remedy, tarball, ...flags], project);
+  const args = ['up', '--tokens', '--no-ledger'];
+  const pty = new Pty(join(binOf(project), 'synod'), args, { directory: project, env: { HOME: project } });
+  try {
+    await pty.shows('never written');
+    pty.press('q');
+    expect(await pty.exit).toMatchObject({ exitCode: 0 });
+  } finally {
+    pty.kill();
+  }
+});
+
 describe('in a project with React 19.0.0', () => {
   let project;
   let pty;
