@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from '@jest/globals';
+import { freePorts } from '@synod/cluster';
 import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -128,6 +129,36 @@ test("the tokens' tutorial makes a replica stale, and its read repairs it", asyn
   const { stdout } = spawnSync(process.execPath, args, { cwd: folder, input, encoding: 'utf8', timeout: 60_000 });
   expect(stdout).toMatch(/101: 2 of 3 replicas hold tag 2.*token 101 "xyz".*101: all 3 replicas hold tag 2/s);
 });
+
+test('the page on registers starts two servers, and writes and reads a token, by flags with one dash', async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = readFileSync(join(root, 'docs/concepts/registers.md'), 'utf8');
+  const ports = await freePorts(2);
+  const section = page.split('### Two servers by hand')[1].replaceAll(/\b700([12])\b/g, (_, digit) => ports[digit - 1]);
+  writeFileSync(join(folder, 'tokens.yaml'), blocks(section, 'yaml')[0]);
+  const starts = blocks(section, 'sh')[0].trim().split('\n');
+  expect(starts).toHaveLength(2);
+  await Promise.all(starts.map(startTokenServer));
+
+  const [session] = blocks(section, 'console');
+  let transcript = '';
+  for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
+  expect(transcript).toBe(session);
+});
+
+/** Runs a line `npx --no-install synod-register-server …`, and resolves when that server is ready. */
+async function startTokenServer(command) {
+  const [program, ...args] = command.split(' ').slice(2);
+  const options = { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] };
+  const child = spawn(process.execPath, [join(root, 'bin', `${program}.js`), ...args], options);
+  servers.set(command, { child, closed: once(child, 'close') });
+  for await (const line of createInterface({ input: child.stdout })) {
+    if (!line.includes('"server-ready"')) continue;
+    setImmediate(() => child.stdout.resume());
+    return;
+  }
+  throw new Error(`the server exited before it was ready: ${command}`);
+}
 
 test("the tokens' tutorial adds a reader", async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));

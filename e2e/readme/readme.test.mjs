@@ -1,6 +1,6 @@
 // Follows the README as a reader would. The commands, keys and outputs are taken from its text.
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -66,6 +66,21 @@ test(
 );
 
 test(
+  '`npm start` plays the sets of test.csv, and writes the results to the output log',
+  async () => {
+    expect(sectionOf('The bank')).toMatch(/`test\.csv`.*`5`.*`output_<ddmmyyyy_hh_mm>\.log`/);
+    writeFileSync(join(folder, 'test.csv'), '1,"(S2, S4, 17)","[S1, S2, S3, S4, S5]"\n');
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start: manifest.scripts.start } }));
+    open('npm start');
+    await terminal.shows('5 of 5 up');
+    await enter('5', 'S2 → S4: 17');
+    const log = readdirSync(folder).find((name) => /^output_\d{8}_\d\d_\d\d\.log$/.test(name));
+    expect(readFileSync(join(folder, log), 'utf8')).toMatch(/S2 → S4: 17 +local/);
+  },
+  limitMs,
+);
+
+test(
   "the bank's example says which transfers needed consensus",
   async () => {
     symlinkSync(join(repository, 'examples'), join(folder, 'examples'));
@@ -77,7 +92,7 @@ test(
 );
 
 test(
-  "the token manager's example starts its three servers",
+  "the token manager's example starts its three servers, and serves a token while one is silent",
   async () => {
     const ports = await freePorts(3);
     const onFreePorts = (text) => text.replaceAll(/\b810([123])\b/g, (_, digit) => ports[digit - 1]);
@@ -87,6 +102,10 @@ test(
     open(blocks(section, 'sh')[0].trim());
     await terminal.shows('3 of 3 up');
     await enter('ReadToken 102', 'final x=15');
+    const [silence] = /Silence 127[\d.:]+/.exec(section);
+    await enter(silence, 'is silent');
+    await enter('WriteToken 101 abc 1 5 25', 'partial x=4');
+    await enter('ReadToken 101', 'final x=15');
   },
   limitMs,
 );
