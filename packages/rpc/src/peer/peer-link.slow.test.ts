@@ -102,6 +102,25 @@ test('a node that was replaced says where it is to one that knows only where it 
   expect(await S1.receivedFrom('S2', 1)).toEqual(['welcome']);
 });
 
+test('a replayed replacement leaves a later disk linked, and only a later replacement stops it', async () => {
+  const refusals: string[] = [];
+  network = await PeerNetwork.of(['S1', 'S2'], () => ({ replaced: (reason: string) => void refusals.push(reason) }));
+  const S1 = new TestEndpoint('S1', await network.transport('S1'));
+  const links = await network.transport('S2');
+  network.links('S2').setDisk({ identity: 'third', since: 9, waits: false });
+  const S2 = new TestEndpoint('S2', links);
+  await Promise.all([S1.linkedTo(['S2']), S2.linkedTo(['S1'])]);
+
+  network.links('S1').setMember('S2', { address: '127.0.0.1:1', disk: 'second', since: 4 });
+  S1.send([{ to: 'S2', message: 'still linked' }]);
+  expect(S1.linkEvents).toEqual(['S2 up']);
+  expect(await S2.receivedFrom('S1', 1)).toEqual(['still linked']);
+  expect(refusals).toEqual([]);
+
+  network.links('S1').setMember('S2', { address: '127.0.0.1:1', disk: 'fourth', since: 12 });
+  expect(await until(() => refusals[0])).toContain('S2 was replaced by disk fourth');
+});
+
 test.each(['', 'no port'])('a replaced node that gives its address as %j is dialled where it was', async (address) => {
   network = await PeerNetwork.of(['S1', 'S2']);
   const S2 = new TestEndpoint('S2', await network.transport('S2'));
