@@ -64,7 +64,7 @@ export class Reception<M> {
       stream.end(refusal.code, refusal.reason);
       return undefined;
     }
-    const wrongDisk = members.validate(hello);
+    const wrongDisk = this.#asksToJoin(hello) ? undefined : members.validate(hello);
     if (wrongDisk) {
       stream.refuse(wrongDisk);
       return undefined;
@@ -127,16 +127,23 @@ export class Reception<M> {
     return this.#parts.isDynamic && isDialable(hello.address);
   }
 
+  /**
+   * An empty disk that asks to join was never a member, so no replacement has superseded it. Say that S2 was once
+   * replaced, was removed, and now joins again. A lagging S1 still has the record of that replacement, and must not stop
+   * S2 for it. The leader decides whether S2 may join.
+   */
+  #asksToJoin({ history, waits }: Hello): boolean {
+    return this.#parts.isDynamic && history?.role === 'empty joiner' && !waits;
+  }
+
   #successionOf(link: PeerLink, hello: Hello): Succession {
     const { members, isDynamic } = this.#parts;
+    if (!isDynamic) return members.isBehind(hello) ? 'successor' : 'no successor';
     // A server that joined later always looks like a replacement that `members` does not know yet. It is therefore
-    // first compared with the process that is linked under its name.
-    if (isDynamic) {
-      const succeeds = link.isSucceededBy(hello);
-      if (succeeds === undefined) return 'not known yet';
-      if (!succeeds) return 'no successor';
-    }
-    return members.isBehind(hello) ? 'successor' : 'no successor';
+    // compared with the process that is linked under its name.
+    const succeeds = link.isSucceededBy(hello);
+    if (succeeds === undefined) return 'not known yet';
+    return succeeds ? 'successor' : 'no successor';
   }
 
   #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink, succession: Succession): void {
