@@ -36,6 +36,15 @@ test('a configured address comes first, until the server is replaced or removed'
   ]);
 });
 
+test('a server whose replacement is forgotten is no longer expected at the address of that replacement', () => {
+  const { members, seen } = membersOf({ S1: 'a:1' });
+  members.setPeers(list({ S1: 'a:1', S2: 'replaced:2' }));
+  members.setMember('S2', { address: 'replaced:2', disk: 'b', since: 3 });
+  members.forgetMember('S2');
+  members.setPeers(list({ S1: 'a:1', S2: 'joined:2' }));
+  expect([seen.peers['S2'], seen.forgotten]).toEqual([['joined:2'], ['S2']]);
+});
+
 test('discovered peers outlast older memberships, until one lists this server', () => {
   const { members, seen } = membersOf({ S1: 'a:1' });
   members.discover('d:4', list({ S4: 'd:4', S5: 'e:5' }));

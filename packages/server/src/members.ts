@@ -134,9 +134,7 @@ export class Members {
       if (!membership.has(id) && this.#configured.has(id)) this.#removed.add(id);
     }
     for (const id of this.#replaced.keys()) {
-      if (membership.has(id)) continue;
-      this.#replaced.delete(id);
-      this.#links?.forgetMember?.(id);
+      if (!membership.has(id)) this.forgetMember(id);
     }
     this.#membership = membership;
     if (membership.has(this.#self)) this.#discovered.clear();
@@ -180,6 +178,12 @@ export class Members {
     const differs = configured === address ? '' : ` (the configuration says ${configured})`;
     const message = `${server} was replaced: it is at ${address}, on disk ${disk}${differs}`;
     this.#events.add('warn', 'server-replaced', message, { replaced: server, address, disk, since: String(since) });
+  }
+
+  /** @internal Forgets a server's replacement, if there is one. The next `setPeers` updates its addresses. */
+  forgetMember(server: NodeId): void {
+    const wasKnown = this.#replaced.delete(server);
+    if (wasKnown) this.#links?.forgetMember?.(server);
   }
 
   #updateLinks(): void {

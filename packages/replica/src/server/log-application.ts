@@ -187,6 +187,10 @@ function whenDamagedInCluster(isInstance: boolean): string {
 
 function link(config: Config, members: Instruments['members'], isInstance: boolean): void {
   if (config.members.length === 0) return; // a new disk does not know the members yet
+  // A server that catches up may skip the membership in which a once replaced id was absent, before it joined again.
+  for (const { id, replaces } of config.members) {
+    if (!replaces) members.forgetMember(id);
+  }
   members.setPeers(config.members);
   for (const { id, since, disk, address, replaces } of config.members) {
     // After a `replace` change, tell the transport the member's new disk, so that it refuses the former disks under
