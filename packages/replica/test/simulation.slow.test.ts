@@ -31,6 +31,14 @@ test('a command that spoils a state changes its outcome, also if the wrong state
   expect(() => execute(replicaSystem, replicaSystem.plan(333_900_262))).not.toThrow();
 }, 60_000);
 
+test('a follower gives up a leader that its own log has removed, so no command waits for its timeout', () => {
+  expect(() => execute(replicaSystem, replicaSystem.plan(1_809_324_441))).not.toThrow();
+}, 60_000);
+
+test('a follower deletes its old blocks once the peer that has fetched from it has caught up', () => {
+  expect(() => execute(replicaSystem, replicaSystem.plan(118))).not.toThrow();
+}, 60_000);
+
 test('every message that the servers send survives its encoding', () => {
   const seen = new Set<string>();
   const plain = (message: Message): unknown => JSON.parse(JSON.stringify(message, bytesAsList));
