@@ -136,8 +136,14 @@ function refuseOther(next: NodeDescription, server: string, address: string, has
   const isReplica = next.services.includes('synod.replica.v1.ReplicaService');
   // An initial member of a replica group may have moved with its disk, so a replica with a cluster id passes too.
   if (waits || since > 0 || (isReplica && hasHistory)) return;
+  const problem = `${id} was not started as a replacement`;
+  // An empty directory would lose what only this disk holds, such as a ledger's uncommitted transfers.
+  if (hasHistory) {
+    const steps = 'docs/operating/running.md#changing-the-configuration';
+    throw wrong(`${problem}, and runs on a disk with data, so keep that. To move ${id} with its disk, see ${steps}`);
+  }
   const option = isReplica ? '`replacement: true`' : '--replacement';
-  throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
+  throw wrong(`${problem}; if its disk is lost, start it on an empty data directory, with ${option}`);
 }
 
 /**

@@ -69,9 +69,9 @@ describe('a server of registers', () => {
     ['by one that runs under another name', 'S2', 'is S1 of cluster test, not S2: start the new server as S2'],
     ['if there is none of that name', 'S9', 'cluster test has no server S9; expected one of S1, S2, S3'],
     [
-      'by one that was not started for it, such as itself',
+      'by itself, and gets no advice to give up its data',
       'S1',
-      'S1 was not started as a replacement; start it on an empty data directory, with --replacement',
+      'S1 was not started as a replacement, and runs on a disk with data, so keep that. To move S1 with its disk, see docs/operating/running.md#changing-the-configuration',
     ],
   ])('is not replaced %s', async (_, server, why) => {
     const address = servers.addressOf('S1');
