@@ -11,7 +11,7 @@ interface ChannelInternals {
 
 /**
  * Makes a channel look up its server's name again. By itself grpc-js does so only when a connection attempt fails, and an
- * attempt at an IP address that has vanished, such as that of a deleted pod, hangs for two minutes. There is no public
+ * attempt at an IP address that has vanished, such as that of a deleted pod, hangs until `limitConnects` ends it. There is no public
  * interface for this; if the private one is gone, it does nothing.
  */
 export function resolveAgain(client: Client): void {
