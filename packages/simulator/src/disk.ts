@@ -365,5 +365,5 @@ function apply(batch: readonly StorageWrite[], records: Map<string, Uint8Array>)
 }
 
 async function* inTurn<T>(items: Iterable<T>): AsyncIterable<T> {
-  yield* items;
+  for (const item of items) yield item;
 }

@@ -34,6 +34,11 @@ export class PagedEntries implements AsyncIterableIterator<StoredEntry, undefine
     return { done: true, value: undefined };
   }
 
+  async throw(error: unknown): Promise<never> {
+    await this.return();
+    throw error;
+  }
+
   async #nextPage(): Promise<IteratorResult<StoredEntry, undefined>> {
     const { done, value: page } = await this.#pages.next();
     if (done) return { done, value: undefined };

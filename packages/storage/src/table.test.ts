@@ -179,3 +179,11 @@ test('a temporary file takes nothing that would fill the disk', async () => {
   expect(file.unreadBytes).toBe(0);
   await file.close();
 });
+
+test("`throw` ends a scan, and rethrows the reader's error", async () => {
+  const scan = storage.scan(everything)[Symbol.asyncIterator]();
+  const failure = new Error('the reader has failed');
+  await scan.next();
+  await expect(scan.throw!(failure)).rejects.toBe(failure);
+  expect(await scan.next()).toEqual({ done: true, value: undefined });
+});

@@ -33,6 +33,11 @@ export function whileListening<T>(
     left.abort();
     return leave(value);
   };
+  // `Readable.from` calls `throw` when its stream fails, as when a browser disconnects.
+  stream.throw = async (error: unknown) => {
+    await stream.return(undefined);
+    throw error;
+  };
   return stream;
 }
 

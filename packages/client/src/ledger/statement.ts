@@ -32,7 +32,8 @@ export async function* readStatement(
     notify('onWarning', onWarning ?? emitWarning, warning);
   if (page.openingBalance !== undefined) notify('onOpeningBalance', onOpeningBalance, page.openingBalance);
   for (;;) {
-    yield* page.movements;
+    // From Node 24 on, `yield*` of an array would replace the error of a reader's `throw` with a `TypeError`.
+    for (const movement of page.movements) yield movement;
     uncommitted &&= withoutMovements(uncommitted, page.movements);
     left -= page.movements.length;
     const latest = page.movements.at(-1);

@@ -85,6 +85,18 @@ describe('a watch', () => {
     await connecting;
   });
 
+  test('ends at `throw` as promptly, and rethrows that error', async () => {
+    const { client } = await testCluster();
+    const disconnect = new Error('the browser has left');
+    for (const stream of [client().register('one/a').watch(), client().registers.watchStatus('S1')]) {
+      await stream.next();
+      const waiting = stream.next();
+      await expect(stream.throw(disconnect)).rejects.toBe(disconnect);
+      await waiting;
+      expect(await stream.next()).toEqual({ done: true, value: undefined });
+    }
+  });
+
   test('waits for a cluster that is not there yet', async () => {
     const { client, node } = await testCluster();
     for (const id of three) await node(id).hangUp();

@@ -62,5 +62,5 @@ export class MemoryStorage implements Storage {
 }
 
 async function* present<T>(entries: readonly T[]): AsyncGenerator<T> {
-  yield* entries;
+  for (const entry of entries) yield entry;
 }

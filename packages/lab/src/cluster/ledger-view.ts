@@ -77,7 +77,7 @@ export class LedgerView {
         await this.#offline(server, { type: 'blocks', from: next, limit: Number.MAX_SAFE_INTEGER }),
         'blocks',
       );
-      yield* blocks;
+      for (const block of blocks) yield block;
       next = (blocks.at(-1)?.height ?? height) + 1;
       if (next > height) return;
     }

@@ -84,7 +84,10 @@ export class RegisterConnection extends ServiceConnection {
   /** All cells that this server itself holds, tombstones included. */
   async *cells(options: CallOptions = {}): AsyncGenerator<KeyedCell> {
     const pages = this.connection.pages(methods.cells, {}, { timeoutMs: defaultTimeoutMs, ...options });
-    for await (const { cells } of pages) yield* cells.map((cell) => readKeyedCell(cell, 'cells'));
+    for await (const page of pages) {
+      const cells = page.cells.map((cell) => readKeyedCell(cell, 'cells'));
+      for (const cell of cells) yield cell;
+    }
   }
 
   async status(options?: CallOptions): Promise<RegisterReport> {
