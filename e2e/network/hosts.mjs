@@ -79,6 +79,24 @@ export class Hosts {
     run(`ip netns exec ${host} nft -f -; ip -n ${host} address add ${old}/24 dev eth0`, rules);
   }
 
+  /**
+   * Exchanges the IP addresses of two hosts. Their names follow only at `publish`.
+   *
+   * @param {string} one
+   * @param {string} other
+   */
+  swap(one, other) {
+    const swapped = new Map([
+      [one, this.#addresses.get(other) ?? ''],
+      [other, this.#addresses.get(one) ?? ''],
+    ]);
+    for (const [host, address] of swapped) {
+      this.#addresses.set(host, address);
+      run(`ip -n ${host} address flush dev eth0; ip -n ${host} address add ${address}/24 dev eth0`);
+    }
+    run('ip neighbour flush all; ip -all netns exec ip neighbour flush all');
+  }
+
   /** @param {string} host */
   addressOf(host) {
     return this.#addresses.get(host);
@@ -98,17 +116,50 @@ export class Hosts {
    * @param {'inbound' | 'both'} direction
    */
   isolate(host, direction) {
-    const others = [...this.#addresses].filter(([other]) => other !== host).map(([, address]) => address);
-    /** @type {(hook: string, field: string) => string} */
-    const chain = (hook, field) =>
-      `chain ${hook} { type filter hook ${hook} priority 0; ip ${field} { ${others.join(', ')} } drop; }\n`;
-    const chains = chain('input', 'saddr') + (direction === 'both' ? chain('output', 'daddr') : '');
-    run(`ip netns exec ${host} nft -f -`, `table ip partition {\n${chains}}\n`);
+    const others = this.#othersThan(host);
+    const input = `ip saddr ${others}`;
+    this.#drop(host, direction === 'both' ? { input, output: `ip daddr ${others}` } : { input });
   }
 
-  /** @param {string} host */
+  /**
+   * Drops every packet to and from a host, also those of clients.
+   *
+   * @param {string} host
+   */
+  vanish(host) {
+    this.#drop(host, { input: '', output: '' });
+  }
+
+  /**
+   * Drops, at random, a share of what the other hosts send to this one. Clients lose nothing.
+   *
+   * @param {string} host
+   * @param {number} percent
+   */
+  lose(host, percent) {
+    this.#drop(host, { input: `ip saddr ${this.#othersThan(host)} numgen random mod 100 < ${percent}` });
+  }
+
+  /** Undoes `isolate`, `vanish` or `lose`. @param {string} host */
   heal(host) {
     run(`ip netns exec ${host} nft delete table ip partition`);
+  }
+
+  /** The addresses of the other hosts, as a set of nftables. @param {string} host */
+  #othersThan(host) {
+    const others = [...this.#addresses].filter(([other]) => other !== host).map(([, address]) => address);
+    return `{ ${others.join(', ')} }`;
+  }
+
+  /**
+   * @param {string} host
+   * @param {{ input: string, output?: string }} matches For each hook of nftables, the packets to drop.
+   */
+  #drop(host, matches) {
+    const chains = Object.entries(matches).map(
+      ([hook, match]) => `chain ${hook} { type filter hook ${hook} priority 0; ${match} drop; }\n`,
+    );
+    run(`ip netns exec ${host} nft -f -`, `table ip partition {\n${chains.join('')}}\n`);
   }
 
   /** @type {(host: string, n: number) => void} */

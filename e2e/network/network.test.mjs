@@ -1,9 +1,10 @@
 // Synod across a network of three hosts. e2e/network/scenario.mjs has the steps.
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { findProgram } from '@synod/server/internal/subprocess';
 import { isolated } from '../network/hosts.mjs';
@@ -62,6 +63,53 @@ const lacking = missing ?? (findProgram('dnsmasq', env.PATH) ? undefined : 'need
   },
   2 * limitMs,
 );
+
+const testInNamespaces = missing ? test.skip : test;
+
+testInNamespaces.each([
+  ['clients soon pay again at a host that had vanished for 80 s, and `synod status` ends meanwhile', 'vanished-host'],
+  ['a long-lived client follows two servers that have swapped their IP addresses', 'swapped-addresses'],
+])(
+  missing ? `%s: ${missing}` : '%s',
+  (_name, scenario) => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-network-'));
+    try {
+      const script = join(root, 'e2e/network', `${scenario}.mjs`);
+      const { status, stdout, stderr } = inNamespaces(process.execPath, script, directory);
+      if (status !== 0) throw new Error([stdout, stderr, ...endsOfLogs(directory)].join('\n'));
+      expect(stdout).toMatch(/has (paid|followed)/);
+    } finally {
+      rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+    }
+  },
+  2 * limitMs,
+);
+
+/** Without receipts on the links, a run loses about four locks. With them, a rare run still loses its three. */
+const lossRuns = 4;
+const mostLostLocks = 3;
+const loss = `${lossRuns} stores lose at most ${mostLostLocks} locks in all, while a fifth of their peers' packets is lost`;
+
+testInNamespaces(
+  missing ? `${loss}: ${missing}` : loss,
+  async () => {
+    const lost = await Promise.all(Array.from({ length: lossRuns }, locksLostInOneRun));
+    expect(lost.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(mostLostLocks);
+  },
+  2 * limitMs,
+);
+
+/** The runs mostly wait, so they can run side by side. */
+async function locksLostInOneRun() {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-network-'));
+  try {
+    const args = [...isolated.slice(1), process.execPath, join(root, 'e2e/network/packet-loss.mjs'), directory];
+    const { stdout } = await promisify(execFile)(isolated[0], args, { ...options, env });
+    return JSON.parse(stdout).lostLocks;
+  } finally {
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
 
 function endsOfLogs(directory) {
   const logs = readdirSync(directory).filter((file) => file.endsWith('.log'));
