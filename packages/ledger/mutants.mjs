@@ -9,6 +9,7 @@ const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
 const diskSearch = 'src/disk-search.slow.test.ts';
 const gather = 'src/gather.test.ts';
+const groupIds = 'src/group-ids.test.ts';
 const groups = 'src/groups.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
@@ -875,6 +876,18 @@ const anyMark = {
   find: 'outcome.reason === groupMark(i, parts.length);',
   replace: "outcome.reason !== '';",
 };
+const pendingId = {
+  rule: anyMark.rule,
+  file: 'src/transfer-requests.ts',
+  find: 'state.outcomes.find(from, id) ?? state.queues.find(from, id) ?? shortage',
+  replace: 'state.outcomes.find(from, id) ?? shortage',
+};
+const anyRejected = {
+  rule: anyMark.rule,
+  file: 'src/groups.ts',
+  find: "outcomes.every(({ status }) => status === 'rejected')",
+  replace: "outcomes.some(({ status }) => status === 'rejected')",
+};
 
 const ofSimulatedGroups = [
   { ...firstAmount, name: 'a group of which only the first amount is checked' },
@@ -889,6 +902,8 @@ const ofSimulatedGroups = [
     replace: '(isTied && isFullBefore(sequence, run))',
   },
   { ...anyMark, name: 'a repeat that omits the fee, and succeeds' },
+  { ...pendingId, name: "a group with a pending transfer's id" },
+  { ...anyRejected, name: 'a group of a paid and a rejected transfer' },
 ].map((mutant) => ({ ...mutant, killedBy: { file: simulation, test: '3 servers' } }));
 
 const ofScriptedGroups = [
@@ -896,6 +911,24 @@ const ofScriptedGroups = [
   { ...firstId, name: 'a scripted fee that is paid twice', killedBy: { file: groups, test: 'the id of every part' } },
   { ...cutPromise, name: 'a scripted promise without the fee', killedBy: { file: groups, test: 'holds all of it' } },
   { ...anyMark, name: 'a scripted repeat that is short', killedBy: { file: groups, test: 'omits the last part' } },
+  {
+    ...pendingId,
+    name: "a scripted group with a pending transfer's id",
+    killedBy: { file: groupIds, test: 'the id of a pending transfer serves no group' },
+  },
+  {
+    ...anyRejected,
+    name: 'a scripted group of a paid and a rejected transfer',
+    killedBy: { file: groupIds, test: 'an executed and a rejected transfer are no group' },
+  },
+  {
+    name: 'a group that waits for an account, and whose fee is reported as absent',
+    rule: 'a transfer that may still be executed is never reported as absent',
+    file: 'src/rounds/account-waiters.ts',
+    find: 'of transfersOf(waiter.command)) ids.add(id);',
+    replace: 'of transfersOf(waiter.command).slice(0, 1)) ids.add(id);',
+    killedBy: { file: groupIds, test: 'no part of a group that waits for an account is reported as absent' },
+  },
 ];
 
 /** The mistakes of the bank's Paxos, with their paths as seen from this package. */

@@ -1,6 +1,8 @@
 // The reasons why a transfer of the ledger is pending, rejected or not committed. A server gives the reason as text.
 // If no known code comes with it, as with a stored outcome or an old server, the client derives one from the text. Both
 // take the phrases from this file, which is a separate module so that the client need not load the whole ledger.
+// For the same reason, it has what the client and the server share about groups.
+import { SynodError } from '@synod/kernel';
 
 export const reasonCodes = [
   'insufficient_funds',
@@ -46,4 +48,21 @@ export function reasonCodeOf(reason: string): ReasonCode | undefined {
 /** The `reason` of an outcome that callers and logs show. An executed part of a group stores its `groupMark` there. */
 export function shownReason({ status, reason }: { readonly status: string; readonly reason: string }): string {
   return status === 'rejected' ? reason : '';
+}
+
+/** Names the transfer of a group that an error is about, by its index. Any other thrown value stays as it is. */
+export function namingPart<E>(index: number, error: E): E | SynodError {
+  if (!(error instanceof SynodError)) return error;
+  return new SynodError(error.code, `transfers[${index}]: ${error.message}`);
+}
+
+/** Maps the transfers of a group by `check`, and names the one for which it throws. */
+export function checkParts<Part, Checked>(parts: readonly Part[], check: (part: Part) => Checked): Checked[] {
+  return Array.from(parts, (part, index) => {
+    try {
+      return check(part);
+    } catch (error) {
+      throw namingPart(index, error);
+    }
+  });
 }

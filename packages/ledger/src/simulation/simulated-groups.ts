@@ -70,6 +70,14 @@ export function misusesOf(group: TransferCommand): { part: TransferCommand; grou
   };
 }
 
+/** Groups that reuse the id of a single transfer: beside a new transfer, and behind `earlier`, if there is one. */
+export function groupsAround(single: TransferCommand, earlier: Transfer | undefined): TransferCommand[] {
+  const { transfer } = single;
+  const group = { ...single, short: 'reject' } as const;
+  const withNew = { ...group, others: [{ ...transfer, id: `${transfer.id}/further`, amount: 1n }] };
+  return earlier ? [withNew, { ...group, transfer: earlier, others: [transfer] }] : [withNew];
+}
+
 /** Checks after every step that each group is whole or absent in each stored record of a log, and in each block. */
 export class WholeGroups {
   /** The parts of each group, by the `transferKey` of every part. */

@@ -35,7 +35,7 @@ test.each([
   ['more than one sender', { group: { transfers: [{ ...payment, from: 'bob' }] } }],
   ['1 to 100 transfers', { group: { transfers: [] } }],
   ['only the sender', { transfer: payment }],
-  ['amount is not in', { group: { transfers: [payment, { ...fee, amount: 0n }] } }],
+  ['transfers[1]: transfer.amount is not in', { group: { transfers: [payment, { ...fee, amount: 0n }] } }],
 ])('a malformed group is refused: %s', (problem, change) => {
   expect(() => readTransferRequest({ ...request, ...change })).toThrow(problem);
 });
