@@ -209,4 +209,20 @@ export const mutants = [
     replace: '',
     killedBy: { file: diskThreads, test: 'a sync that fails on a thread rejects the write' },
   },
+  {
+    name: 'a log that LevelDB has skipped, and whose writes are not repeated',
+    rule: 'acknowledged is durable',
+    file: 'src/skipped-logs.ts',
+    find: '/ignoring error/i',
+    replace: '/ignoring error/',
+    killedBy: { file: 'src/skipped-logs.test.ts', test: 'a log that LevelDB fails to open' },
+  },
+  {
+    name: 'a stray copy of a log whose writes are repeated',
+    rule: 'acknowledged is durable',
+    file: 'src/files/store-files.ts',
+    find: '/^\\d+\\.log$/.test(file)',
+    replace: "file.endsWith('.log')",
+    killedBy: { file: 'src/skipped-logs.test.ts', test: 'a log that LevelDB fails to open' },
+  },
 ];
