@@ -40,7 +40,7 @@ afterEach(async () => {
 
 /** Runs `before` between Synod's checks and LevelDB's next open, and `after` right behind that open. */
 async function aroundNextOpen(before: () => Promise<void>, after = async (): Promise<void> => {}): Promise<void> {
-  const level = (await loadLevel()).prototype as unknown as { _open(options: object): Promise<void> };
+  const level = (await loadLevel()).prototype as unknown as { _open: (options: object) => Promise<void> };
   const open = level._open;
   jest.spyOn(level, '_open').mockImplementationOnce(async function (this: unknown, options) {
     await before();

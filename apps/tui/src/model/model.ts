@@ -103,6 +103,6 @@ export function servesLedger({ servers }: Model): boolean {
   return servers.some(({ ledger }) => ledger !== undefined);
 }
 
-export function servesRegisters({ servers, layout }: Model): boolean {
+function servesRegisters({ servers, layout }: Model): boolean {
   return layout !== undefined || servers.some(({ registers }) => registers !== undefined);
 }
