@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { defineJob, openKv, runOnce } from '@synod/kv';
 
 const [name, directory, given] = process.argv.slice(2);
-const { addresses, kind, options, backsUp } = JSON.parse(given);
+const { addresses, kind, options, backsUp, freeDescriptors } = JSON.parse(given);
 const dataDirectory = join(directory, 'data');
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const open = (options) => openKv({ logger, ...options });
@@ -97,9 +97,12 @@ const programs = {
     await Promise.all(stores.map((kv) => kv.close()));
   },
 
-  /** The test runs this under a low limit. The store of a worker or of a remote client is served by the test. */
-  async 'ten-own-files'() {
-    for (let i = 0; i < 10; i++) fs.openSync('/dev/null');
+  /**
+   * Leaves exactly `freeDescriptors` free, however many this version of Node holds itself. The store of a worker or of a
+   * remote client is served by the test.
+   */
+  async 'low-limit'() {
+    for (const descriptor of takeAllDescriptors().slice(0, freeDescriptors)) fs.closeSync(descriptor);
     const kv = await open(options);
     await kv.put('key', 'value');
     if (backsUp) await kv.backup(join(directory, 'backup'));

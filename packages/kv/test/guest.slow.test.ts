@@ -10,20 +10,11 @@ const programs = fileURLToPath(new URL('./guest-programs.mjs', import.meta.url))
 const timeoutMs = 60_000;
 jest.setTimeout(timeoutMs);
 
-/** Runs a program with at most `mostFiles` open files, and returns what it has printed. */
-async function run(name: string, kind?: string, more: object = {}, mostFiles = 256): Promise<string> {
+/** Runs a program with at most 256 open files, and returns what it has printed. */
+async function run(name: string, kind?: string, more: object = {}): Promise<string> {
   const directory = temporaryDirectory();
   const options = JSON.stringify({ kind, addresses: await freeAddresses(3), ...more });
-  const args = [
-    '-c',
-    `ulimit -n ${mostFiles} && exec "$@"`,
-    'sh',
-    process.execPath,
-    programs,
-    name,
-    directory,
-    options,
-  ];
+  const args = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, programs, name, directory, options];
   const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
   return stdout.trim();
 }
@@ -43,8 +34,9 @@ test.each(['remote', 'memory', 'disk', 'disk after memory', 'owner'])(
   },
 );
 
+// On Node 20, that is what `ulimit -n 64` leaves to a program with ten files of its own.
 test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'cluster'])(
-  'a store opens under `ulimit -n 64` in a program with ten files of its own: %s',
+  'a store opens with 36 free descriptors: %s',
   async (kind) => {
     const dataDirectory = temporaryDirectory();
     const [address] = await freeAddresses(1);
@@ -62,16 +54,16 @@ test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'clust
     // An owner's backup needs gRPC and the HTTP gateway, for which this limit leaves no room.
     const backsUp = kind !== 'owner';
     try {
-      expect(await run('ten-own-files', kind, { options, backsUp }, 64)).toBe('done');
+      expect(await run('low-limit', kind, { options, backsUp, freeDescriptors: 36 })).toBe('done');
     } finally {
       await server?.close();
     }
   },
 );
 
-test("a shared store's owner writes a backup under `ulimit -n 86`, with ten files of its own", async () => {
+test("a shared store's owner writes a backup with 58 free descriptors", async () => {
   const options = { dataDirectory: temporaryDirectory(), shared: true };
-  expect(await run('ten-own-files', 'owner', { options, backsUp: true }, 86)).toBe('done');
+  expect(await run('low-limit', 'owner', { options, backsUp: true, freeDescriptors: 58 })).toBe('done');
 });
 
 test.each(['disk', 'owner'])('a backup succeeds after one has lacked descriptors: %s', async (kind) => {

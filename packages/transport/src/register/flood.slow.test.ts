@@ -172,7 +172,9 @@ test('a session that waits is read no more: its next frames stay with its client
   const before = s1.commands.length;
   for (let i = 0; i < 200; i++) await new Promise(setImmediate);
   expect(s1.commands.length).toBe(before);
-  expect(sent).toBeLessThan(3);
+  // grpc-js decodes one frame ahead, and the connection's window of 2 MiB takes up to two more. Node 20 happens to fill
+  // half of that window, and later versions all of it. A server that decoded ahead as grpc-js does by default would take all.
+  expect(sent).toBeLessThanOrEqual(1 + 2);
   let answers = 0;
   raw.on('data', ({ results }: SessionResponse) => (answers += results.length));
   s1.release();
