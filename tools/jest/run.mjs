@@ -1,12 +1,13 @@
 // Runs Jest on the current folder, which is a project or the whole repository.
 //   node run.mjs [jest options]                the quick tests; a pattern selects among the files of all suites instead
-//   node run.mjs --suite=NAME [jest options]   one suite (tools/jest/suites.mjs)
+//   node run.mjs --suite=NAME [jest options]   one suite (tools/jest/suites.mjs); a path or a pattern narrows it
 //     --failOnSkipped                          a skipped test fails the run, so that Nx does not cache it as passed
 import { spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { repository } from '../build/shipped.mjs';
 import { jest, jestArguments, jestEnvironment, nodeFlags } from './command.mjs';
+import { filtersIn, selectedBy } from './filters.mjs';
 import { readOutcome, resultsFile } from './results.mjs';
 import { filesOf, namesOf, testRoots } from './suites.mjs';
 import { removeSync } from '../build/remove-sync.mjs';
@@ -19,6 +20,7 @@ const suite = named ?? 'test';
 const folder = relative(repository, process.cwd()).replaceAll(sep, '/');
 const project = process.env.NX_TASK_TARGET_TARGET === 'test' ? process.env.NX_TASK_TARGET_PROJECT : undefined;
 const results = resultsFile(suite, project);
+const hasNamePattern = args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
 
 // The root also has copies of packages, in .nx and dist.
 const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository, root)}`) : [];
@@ -30,7 +32,7 @@ if (['slow', 'processes'].includes(suite)) options.push('--maxWorkers=3');
 if (['compatibility', 'e2e'].includes(suite)) options.push('--maxWorkers=2');
 // A guest has only one processor, so two can run side by side.
 if (suite === 'guests') options.push('--maxWorkers=2');
-if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
+if (named !== undefined || args.length === 0) options.push(...optionsOfSuite(await filtersIn(args)));
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {
   stdio: 'inherit',
@@ -38,19 +40,29 @@ const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, 
 });
 if (status !== 0) process.exit(status ?? 1);
 if (given.includes('--failOnSkipped') && readOutcome(suite, results).skipped.length > 0) {
-  console.error(`The suite "${suite}" has skipped tests, so it does not count as passed.`);
-  process.exit(1);
+  fail(`The suite "${suite}" has skipped tests, so it does not count as passed.`);
+}
+const hasRunByName = named !== undefined && hasNamePattern && !args.includes('--listTests');
+if (hasRunByName && JSON.parse(readFileSync(results, 'utf8')).numPassedTests === 0) {
+  fail(`No test of the suite "${suite}" has run under that name.`);
 }
 
-function optionsOfSuite() {
-  const files = filesOf(suite, folder).map((file) => relative(folder, file));
-  if (files.length === 0) {
-    console.error(`No test file belongs to the suite "${suite}".`);
-    process.exit(1);
-  }
+/** @param {string[]} filters */
+function optionsOfSuite(filters) {
+  const all = filesOf(suite, folder).map((file) => relative(folder, file));
+  if (all.length === 0) fail(`No test file belongs to the suite "${suite}".`);
+  const useless = filters.find((filter) => selectedBy(filter, all).length === 0);
+  if (useless !== undefined) fail(`No test file of the suite "${suite}" matches "${useless}".`);
+  const selected = new Set(filters.flatMap((filter) => selectedBy(filter, all)));
+  const files = filters.length > 0 ? [...selected] : all;
   removeSync(results);
   mkdirSync(dirname(results), { recursive: true });
-  const hasNamePattern = args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
   const names = hasNamePattern ? [] : ['-t', namesOf(suite).source];
   return ['--json', `--outputFile=${results}`, ...names, '--runTestsByPath', ...files];
+}
+
+/** @param {string} message */
+function fail(message) {
+  console.error(message);
+  process.exit(1);
 }
