@@ -63,7 +63,7 @@ const secrets = [
   { owners: ['storage'], path: 'node_modules/(classic-level|fs-native-extensions)/' },
   {
     owners: ['rpc', 'transport'],
-    path: '/rpc/src/(?!(index|client|etcd|etcd-connection|etcd-encoders|server|server-parts|testing/index|host/fault-barrier|connection/local-socket|error-fields|errors/wire-errors|grpc/status|peer/link-versions)\\.ts$)',
+    path: '/rpc/src/(?!(index|client|etcd|etcd-connection|etcd-encoders|server|server-parts|testing/index|host/fault-barrier|connection/local-socket|error-fields|errors/wire-errors|grpc/status)\\.ts$)',
   },
 ];
 
