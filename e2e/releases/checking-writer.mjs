@@ -1,137 +1,133 @@
 // Writes numbered words to a store, a ledger or registers, and checks that the cluster holds exactly the acknowledged ones.
+// Each lane has its own sequence of words, so a lane whose home or writer is down does not hold up the others.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '@synod/client';
 import { until } from '@synod/kernel/testing';
-import { openKv } from '@synod/kv';
-import { collect } from '../../tools/compatibility/systems.mjs';
 
-/** @typedef {{ peers: string[], clients: string[], tls: () => { ca: Buffer, cert: Buffer, key: Buffer } }} Access */
+/** @typedef {import('./words.mjs').Words} Words */
+/** @typedef {import('./words.mjs').Counts} Counts */
 /**
- * @typedef {object} Words
- * @property {(n: number) => Promise<unknown>} write is safe to repeat
- * @property {(server: number, count: number) => Promise<number[]>} read those below `count` that a server (from 0) finds
- * @property {() => unknown} close
+ * @typedef {object} Lane
+ * @property {string} name
+ * @property {number} count all words below this number were acknowledged
+ * @property {Map<number, 'uncertain' | 'gone'>} undone the words that a restore or recovery may or must have lost
+ * @property {unknown} [failure] why the lane's latest write failed, if it did
  */
 
-const timeoutMs = 10_000;
+/** The pause between two words, for all lanes together. */
 const pauseMs = 50;
 
-/** @param {Access} access @returns {Promise<Words>} */
-export async function storeWords({ clients, tls }) {
-  const kv = await openKv({ endpoints: clients, tls, timeoutMs });
-  return {
-    write: (n) => kv.put(`word/${n}`, String(n)),
-    async read(server, count) {
-      const one = await openKv({ endpoints: clients.slice(server, server + 1), tls, timeoutMs });
-      return readEach(count, async (n) => (await one.get(`word/${n}`))?.value).finally(() => one.close());
-    },
-    close: () => kv.close(),
-  };
-}
-
-/** The money goes round, so no account runs out. @param {Access} access @returns {Promise<Words>} */
-export async function ledgerWords({ peers, tls }) {
-  const client = connect({ servers: peers, tls, timeoutMs });
-  return {
-    async write(n) {
-      const transfer = { id: String(n), from: `S${1 + (n % 3)}`, to: `S${1 + ((n + 1) % 3)}`, amount: 1n };
-      const { committed } = await client.ledger.transfer(transfer, { durability: 'committed' });
-      assert.ok(committed);
-    },
-    async read(server, count) {
-      const chain = async () => {
-        const blocks = await collect(client.ledger.blocks(`S${server + 1}`));
-        return blocks.flatMap(({ entries }) => entries).map(({ value }) => Number(value.id));
-      };
-      await until(async () => (await chain()).includes(count - 1), 'the server has the last transfer');
-      return (await chain()).filter((n) => n < count);
-    },
-    close: () => client.close(),
-  };
-}
-
-/** @param {Access} access @returns {Promise<Words>} */
-export async function registerWords({ peers, tls }) {
-  const client = connect({ servers: peers, tls, timeoutMs });
-  const keyOf = (/** @type {number} */ n) => (n % 2 === 1 ? `odd/${n}` : `word/${n}`);
-  return {
-    write: (n) => client.register(keyOf(n)).write(String(n)),
-    read(server, count) {
-      const one = connect({ servers: peers, prefer: `S${server + 1}`, tls, timeoutMs });
-      return readEach(count, async (n) => {
-        const { value } = await one.register(keyOf(n)).read();
-        return value && Buffer.from(value).toString();
-      }).finally(() => one.close());
-    },
-    close: () => client.close(),
-  };
-}
-
-/** @param {number} count @param {(n: number) => Promise<string | undefined>} get */
-async function readEach(count, get) {
-  const values = await Promise.all(Array.from({ length: count }, (_, n) => get(n)));
-  return values.filter((value) => value !== undefined).map(Number);
-}
-
 export class CheckingWriter {
-  /** All words below this number were acknowledged. */
-  count = 0;
-  /** @type {Map<number, 'uncertain' | 'gone'>} */
-  #undone = new Map();
+  /** @type {Lane[]} */
+  #lanes;
   #open;
+  /** @type {{ words: Words, done: AbortController, writing: Promise<unknown> } | undefined} */
+  #session;
 
-  /** @param {() => Promise<Words>} open */
-  constructor(open) {
+  /** @param {() => Promise<Words>} open @param {string[]} lanes */
+  constructor(open, lanes) {
     this.#open = open;
+    this.#lanes = lanes.map((name) => ({ name, count: 0, undone: new Map() }));
   }
 
-  /** Writes during a runbook and a little longer, and then checks all words at every server. @param {() => Promise<void>} [runbook] */
-  async checkAfter(runbook) {
+  /** The open client's calls. */
+  get words() {
+    return this.#session?.words ?? assert.fail('the writer has not started');
+  }
+
+  /** How many words of each lane are acknowledged now. @returns {Counts} */
+  counts() {
+    return new Map(this.#lanes.map(({ name, count }) => [name, count]));
+  }
+
+  /** Opens one client, which writes until `stop`. */
+  async start() {
     const words = await this.#open();
     const done = new AbortController();
-    const writing = this.#write(words, done.signal);
+    const writing = Promise.all(this.#lanes.map((lane) => this.#write(words, lane, done.signal)));
+    this.#session = { words, done, writing };
+  }
+
+  /** Closes the client, if one is open. The next client repeats any word that was left without an answer. */
+  async stop() {
+    const session = this.#session;
+    if (!session) return;
+    this.#session = undefined;
+    session.done.abort();
+    await session.words.close();
+    await session.writing;
+  }
+
+  /**
+   * Writes with a new client during a runbook and a little longer, and then checks all words at S1, S2 and S3.
+   *
+   * @param {() => Promise<void>} [runbook]
+   */
+  async checkAfter(runbook) {
+    await this.start();
     try {
       await runbook?.();
       await this.progress();
-      done.abort();
-      await writing;
-      for (const server of [0, 1, 2]) this.#check(await words.read(server, this.count));
+      await this.checkAt(['S1', 'S2', 'S3']);
     } finally {
-      done.abort();
-      await writing;
-      await words.close();
+      await this.stop();
     }
   }
 
-  /** Waits for five more acknowledged words. */
-  async progress() {
-    const target = this.count + 5;
-    await until(() => this.count >= target, 'the cluster takes writes', { timeoutMs: 60_000 });
+  /**
+   * Waits for two more acknowledged words in each lane, because the first may have been sent before this call.
+   *
+   * @param {string[]} blocked the lanes that cannot be written now
+   */
+  async progress(blocked = []) {
+    const open = this.#lanes.filter(({ name }) => !blocked.includes(name));
+    const targets = open.map((lane) => ({ lane, target: lane.count + 2 }));
+    for (const { lane, target } of targets) {
+      const written = until(() => lane.count >= target, `the cluster takes writes in the lane ${lane.name}`);
+      await written.catch((error) => assert.fail(`${error}\n${lane.failure}`));
+    }
   }
 
-  /** A backup was restored. `began` and `ended` are the counts around it. @param {{ began: number, ended: number }} backup */
+  /** Checks the words that are acknowledged now at each of these servers, and returns their counts. @param {string[]} ids */
+  async checkAt(ids) {
+    const counts = this.counts();
+    for (const id of ids) {
+      const found = await this.words.read(id, counts);
+      for (const { name, undone } of this.#lanes) {
+        const count = counts.get(name) ?? 0;
+        const expected = [...Array(count).keys()].filter((n) => !undone.has(n));
+        const numbers = found.filter(({ lane, n }) => lane === name && n < count).map(({ n }) => n);
+        const certain = numbers.filter((n) => undone.get(n) !== 'uncertain');
+        assert.deepEqual(certain, expected, `${id} has [${certain}] in the lane ${name}, and not [${expected}]`);
+      }
+    }
+    return counts;
+  }
+
+  /**
+   * The cluster has gone back to a state between two counts, such as those around a backup.
+   *
+   * @param {{ began: Counts, ended: Counts }} state
+   */
   goBackTo({ began, ended }) {
-    for (let n = began; n < this.count; n++) this.#undone.set(n, n <= ended ? 'uncertain' : 'gone');
+    for (const { name, count, undone } of this.#lanes) {
+      const lastUncertain = ended.get(name) ?? 0;
+      for (let n = began.get(name) ?? 0; n < count; n++) undone.set(n, n <= lastUncertain ? 'uncertain' : 'gone');
+    }
   }
 
-  /** @param {Words} words @param {AbortSignal} signal */
-  async #write(words, signal) {
+  /** @param {Words} words @param {Lane} lane @param {AbortSignal} signal */
+  async #write(words, lane, signal) {
     while (!signal.aborted) {
       try {
-        await words.write(this.count);
-        this.count++;
-      } catch {
+        await words.write({ lane: lane.name, n: lane.count });
+        lane.count++;
+        lane.failure = undefined;
+      } catch (error) {
         // A server is down, so the same word is tried again. `progress` notices if that never ends.
+        lane.failure = error;
       }
-      await sleep(pauseMs);
+      await sleep(pauseMs * this.#lanes.length);
     }
-  }
-
-  /** @param {number[]} found */
-  #check(found) {
-    const expected = [...Array(this.count).keys()].filter((n) => !this.#undone.has(n));
-    const certain = found.filter((n) => this.#undone.get(n) !== 'uncertain');
-    assert.deepEqual(certain, expected);
   }
 }

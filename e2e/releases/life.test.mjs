@@ -9,9 +9,10 @@ import { parse, stringify } from 'yaml';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
 import { buildRelease } from './build.mjs';
-import { CheckingWriter, ledgerWords, registerWords, storeWords } from './checking-writer.mjs';
+import { CheckingWriter } from './checking-writer.mjs';
 import { commandsIn, Operator } from './operator.mjs';
 import { releases } from './releases.mjs';
+import { ledgerWords, registerWords, storeWords } from './words.mjs';
 
 const systems = {
   store: { program: 'kv-server', initFlag: '--kv', words: storeWords },
@@ -28,7 +29,7 @@ beforeAll(() => {
   release = buildRelease(releases.at(-1));
 }, 900_000);
 afterEach(async () => {
-  await operator.stop(ids, 'SIGKILL');
+  await operator.close();
   rmSync(folder, { recursive: true });
 });
 
@@ -75,7 +76,7 @@ function forAllServers(commands) {
   });
 }
 
-/** Gives the words to S1, S2 and S3, except for the odd ones, which S4, S5 and S6 get. */
+/** Gives the words to S1, S2 and S3, except for those of the lane `odd`, which S4, S5 and S6 get. */
 function splitIntoGroups() {
   const file = join(operator.directory, 'cluster.yaml');
   const registers = [
@@ -114,7 +115,9 @@ async function bootstrap({ program, initFlag, words, groups = 1 }) {
   await operator.follow(forAllServers(commandsIn('backups', 'Backups')));
   await operator.repeat(status);
   const tls = () => ({ ca: readPem('ca.pem'), cert: readPem('admin.pem'), key: readPem('admin.key') });
-  writer = new CheckingWriter(() => words({ peers, clients, tls }));
+  const byId = (list) => new Map(ids.map((id, i) => [id, list[i]]));
+  const lanes = words === ledgerWords ? ids : ['word', 'odd'];
+  writer = new CheckingWriter(() => words({ peers: byId(peers), clients: byId(clients), tls }), lanes);
 }
 
 async function upgrade(system) {
@@ -154,11 +157,11 @@ async function replaceCa() {
 }
 
 async function backUpAndRestore() {
-  const backup = { began: 0, ended: 0 };
+  const backup = {};
   await writer.checkAfter(async () => {
-    backup.began = writer.count;
+    backup.began = writer.counts();
     await operator.follow(commandsIn('backups', 'Taking a backup'));
-    backup.ended = writer.count;
+    backup.ended = writer.counts();
   });
   await followUntilHealthy(forAllServers(commandsIn('backups', 'Restoring')));
   writer.goBackTo(backup);

@@ -8,9 +8,19 @@ import { promisify } from 'node:util';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
 
-/** @typedef {{ child: import('node:child_process').ChildProcess, closed: Promise<unknown>, flags: string[], output: string }} Server */
+/**
+ * @typedef {object} Server one process of a server
+ * @property {string} id
+ * @property {import('node:child_process').ChildProcess} child
+ * @property {Promise<unknown>} closed
+ * @property {string[]} flags
+ * @property {string} output
+ * @property {boolean} mayExit whether the operator has stopped it, or expects the cluster to refuse it
+ */
 
-/** No runbook says to remove these flags, so a server keeps them for the rest of its life. */
+const refusedExitCode = 4;
+
+/** A server keeps these flags until a runbook says otherwise. */
 const lastingFlags = ['--join', '--replacement'];
 
 const patterns = {
@@ -18,6 +28,12 @@ const patterns = {
   sh: /(?<=```sh\n)[^`]*/g,
   inline: /(?<=`)synod [^`]*--[^`]*/g,
 };
+
+/** The text between a heading and the next one, if the page has that heading. @param {string} page @param {string} heading */
+export function sectionOf(page, heading) {
+  const text = readFileSync(join(repository, 'docs/operating', `${page}.md`), 'utf8');
+  return text.split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`));
+}
 
 /**
  * The commands between a heading and the next one: the lines after `$`, the `sh` blocks, or those within sentences.
@@ -28,8 +44,7 @@ const patterns = {
  * @returns {string[]}
  */
 export function commandsIn(page, heading, kind = 'console') {
-  const text = readFileSync(join(repository, 'docs/operating', `${page}.md`), 'utf8');
-  const section = text.split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`));
+  const section = sectionOf(page, heading);
   const commands = section?.match(patterns[kind]) ?? assert.fail(`${page}.md has no commands under "${heading}"`);
   return commands.map((command) => command.trim());
 }
@@ -37,8 +52,13 @@ export function commandsIn(page, heading, kind = 'console') {
 export class Operator {
   /** The checkout from which servers start. The command `synod` is always today's. */
   installed = repository;
-  /** @type {Map<string, Server>} */
+  /** Whether the command `synod` connects with the admin's certificate. */
+  usesTls = true;
+  /** The latest process of each server. @type {Map<string, Server>} */
   #servers = new Map();
+  /** @type {Server[]} */
+  #everStarted = [];
+  #isClosed = false;
   #program;
   #addresses;
 
@@ -47,7 +67,7 @@ export class Operator {
    * @param {string} program the folder in apps/ that takes the place of the examples' `kv-server`
    * @param {Map<string, string>} addresses a free address for each one in the manual
    */
-  constructor(directory, program, addresses) {
+  constructor(directory, program, addresses = new Map()) {
     this.directory = directory;
     this.#program = program;
     this.#addresses = addresses;
@@ -58,33 +78,142 @@ export class Operator {
     for (const command of commands) {
       const line = this.#adapt(command);
       const [, flags, id] = /^synod-kv-server (.*) & (S\d)=\$!$/.exec(line) ?? [];
-      if (flags && id) this.#start(id, flags.split(' '));
+      if (flags && id) this.start(id, flags.split(' '));
       else if (line.startsWith('kill ')) await this.stop(line.match(/S\d/g) ?? []);
       // The examples' own reads and writes suit only the store. The test's writer takes their place.
-      else if (!line.startsWith('synod kv ')) await this.#shell(line);
+      else if (!line.startsWith('synod kv ')) await this.run(line);
     }
+  }
+
+  /** Runs a line of shell, which must exit with 0, and returns what it has printed. @param {string} line */
+  async run(line) {
+    const { failure, stdout } = await this.attempt(line);
+    if (failure) assert.fail(failure);
+    return stdout;
+  }
+
+  /** Runs a line of shell. `failure` is empty if it has exited with 0. @param {string} line */
+  async attempt(line) {
+    const admin = { SYNOD_CA: 'certs/ca.pem', SYNOD_CERT: 'certs/admin.pem', SYNOD_KEY: 'certs/admin.key' };
+    const programs = { NODE: process.execPath, CLI: join(repository, 'apps/cli/bin/synod.js') };
+    const env = { ...process.env, ...(this.usesTls ? admin : {}), ...programs };
+    const script = `synod() { "$NODE" "$CLI" "$@"; }\n${line}`;
+    return promisify(execFile)('sh', ['-ec', script], { cwd: this.directory, env }).then(
+      ({ stdout }) => ({ failure: '', stdout }),
+      (error) => ({ failure: `${line}\n${error.stdout}${error.stderr}`, stdout: String(error.stdout) }),
+    );
   }
 
   /** Repeats a command until it exits with 0. @param {string} command */
   async repeat(command) {
-    let failure = '';
-    const succeeds = async () => {
-      for (const [id, { child, output }] of this.#servers) assert.equal(child.exitCode, null, `${id}: ${output}`);
-      failure = await this.#shell(command).then(() => '', String);
-      return failure === '';
-    };
-    await until(succeeds, command, { timeoutMs: 90_000 }).catch((error) => assert.fail(`${error}\n${failure}`));
+    await this.waitOut(command, async () => (await this.attempt(command)).failure);
   }
 
-  /** @param {string[]} ids @param {NodeJS.Signals} signal */
-  async stop(ids, signal = 'SIGTERM') {
-    for (const id of ids) this.#servers.get(id)?.child.kill(signal);
-    for (const id of ids) await this.#servers.get(id)?.closed;
+  /**
+   * Waits until `findProblem` returns an empty text. Fails at once if a server exits by itself.
+   *
+   * @param {string} what
+   * @param {() => string | Promise<string>} findProblem
+   */
+  async waitOut(what, findProblem) {
+    let problem = '';
+    const isSolved = async () => {
+      this.assertNoExit();
+      problem = await findProblem();
+      return problem === '';
+    };
+    await until(isSolved, what, { timeoutMs: 90_000 }).catch((error) => assert.fail(`${error}\n${problem}`));
+  }
+
+  /** Fails if a server has exited by itself. */
+  assertNoExit() {
+    const exits = this.unexpectedExits();
+    if (exits !== '') assert.fail(exits);
+  }
+
+  /** The last output of each server that has exited by itself. Empty if none has. */
+  unexpectedExits() {
+    const exited = this.#everStarted.filter((server) => !server.mayExit && hasExited(server));
+    return exited
+      .map(
+        ({ id, child, output }) =>
+          `${id} exited by itself with ${child.exitCode ?? child.signalCode}: ${tailOf(output)}`,
+      )
+      .join('\n');
+  }
+
+  /** Starts a server, with the lasting flags that it had besides those given. @param {string} id @param {string[]} given */
+  start(id, given) {
+    assert.ok(!this.#isClosed, `${id} cannot start, because the test is over`);
+    const before = this.#servers.get(id)?.flags ?? [];
+    const flags = [...given, ...lastingFlags.filter((flag) => before.includes(flag) && !given.includes(flag))];
+    const bin = join(this.installed, 'apps', this.#program, 'bin', `synod-${this.#program}.js`);
+    const child = spawn(process.execPath, [bin, ...flags], {
+      cwd: this.directory,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    const server = { id, child, closed: once(child, 'close'), flags, output: '', mayExit: false };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (server.output += text));
+    this.#servers.set(id, server);
+    this.#everStarted.push(server);
   }
 
   /** Starts a stopped server with the flags that it had. @param {string} id */
   startAgain(id) {
-    this.#start(id, this.#servers.get(id)?.flags ?? []);
+    this.start(id, this.#servers.get(id)?.flags ?? []);
+  }
+
+  /** Waits until a server listens. It need not be ready. @param {string} id */
+  async untilStarted(id) {
+    const server = this.#serverOf(id);
+    const findProblem = () => (server.output.includes('server-started') ? '' : `${id}: ${tailOf(server.output)}`);
+    await this.waitOut(`${id} has started`, findProblem);
+  }
+
+  /** @param {string[]} ids @param {NodeJS.Signals} signal */
+  async stop(ids, signal = 'SIGTERM') {
+    const servers = ids.flatMap((id) => this.#servers.get(id) ?? []);
+    const running = servers.filter((server) => !hasExited(server));
+    for (const server of running) {
+      server.mayExit = true;
+      server.child.kill(signal);
+    }
+    for (const { closed } of servers) await closed;
+  }
+
+  /** Lets a stopped server start without its lasting flags. @param {string} id */
+  forgetFlags(id) {
+    this.#servers.delete(id);
+  }
+
+  /**
+   * Follows a runbook after which the cluster refuses a server's present process, and waits until that has exited.
+   *
+   * @param {string} id
+   * @param {() => Promise<unknown>} runbook
+   */
+  async expectRefusal(id, runbook) {
+    const server = this.#serverOf(id);
+    server.mayExit = true;
+    await runbook();
+    const findProblem = () => (hasExited(server) ? '' : `${id}: ${tailOf(server.output)}`);
+    await this.waitOut(`the refused ${id} has exited`, findProblem);
+    assert.equal(server.child.exitCode, refusedExitCode, `the refused ${id}: ${tailOf(server.output)}`);
+  }
+
+  /** Follows a runbook while a server's present process hangs. @param {string} id @param {() => Promise<unknown>} runbook */
+  async whileFrozen(id, runbook) {
+    const { child } = this.#serverOf(id);
+    child.kill('SIGSTOP');
+    await runbook();
+    child.kill('SIGCONT');
+  }
+
+  /** Kills all servers, and starts no further one. */
+  async close() {
+    this.#isClosed = true;
+    for (const { child } of this.#everStarted) child.kill('SIGKILL');
+    for (const { closed } of this.#everStarted) await closed;
   }
 
   /** How often a server's present directory has logged an event. @param {string} id @param {string} kind */
@@ -101,27 +230,18 @@ export class Operator {
     return line.replace(/ --client \S+:\d+| --bump-revision \d+| --join/g, '');
   }
 
-  /** @param {string} id @param {string[]} given */
-  #start(id, given) {
-    const before = this.#servers.get(id)?.flags ?? [];
-    const flags = [...given, ...lastingFlags.filter((flag) => before.includes(flag) && !given.includes(flag))];
-    const bin = join(this.installed, 'apps', this.#program, 'bin', `synod-${this.#program}.js`);
-    const child = spawn(process.execPath, [bin, ...flags], {
-      cwd: this.directory,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    const server = { child, closed: once(child, 'close'), flags, output: '' };
-    child.stderr.on('data', (text) => (server.output += text));
-    this.#servers.set(id, server);
+  /** @param {string} id */
+  #serverOf(id) {
+    return this.#servers.get(id) ?? assert.fail(`${id} has never started`);
   }
+}
 
-  /** @param {string} line */
-  async #shell(line) {
-    const admin = { SYNOD_CA: 'certs/ca.pem', SYNOD_CERT: 'certs/admin.pem', SYNOD_KEY: 'certs/admin.key' };
-    const env = { ...process.env, ...admin, NODE: process.execPath, CLI: join(repository, 'apps/cli/bin/synod.js') };
-    const script = `synod() { "$NODE" "$CLI" "$@"; }\n${line}`;
-    await promisify(execFile)('sh', ['-ec', script], { cwd: this.directory, env }).catch((error) => {
-      assert.fail(`${line}\n${error.stdout}${error.stderr}`);
-    });
-  }
+/** @param {Server} server */
+function hasExited({ child }) {
+  return child.exitCode !== null || child.signalCode !== null;
+}
+
+/** @param {string} output */
+function tailOf(output) {
+  return output.trim().split('\n').slice(-3).join('\n');
 }
