@@ -102,9 +102,11 @@ jobs:
   search:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # some clusters begin on the last release, which is built
       - uses: actions/setup-node@v4
         with:
           node-version: 24
