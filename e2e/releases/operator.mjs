@@ -201,12 +201,12 @@ export class Operator {
     assert.equal(server.child.exitCode, refusedExitCode, `the refused ${id}: ${tailOf(server.output)}`);
   }
 
-  /** Follows a runbook while a server's present process hangs. @param {string} id @param {() => Promise<unknown>} runbook */
-  async whileFrozen(id, runbook) {
-    const { child } = this.#serverOf(id);
-    child.kill('SIGSTOP');
+  /** Follows a runbook while the present processes of some servers hang. @param {string[]} ids @param {() => Promise<unknown>} runbook */
+  async whileFrozen(ids, runbook) {
+    const servers = ids.map((id) => this.#serverOf(id));
+    for (const { child } of servers) child.kill('SIGSTOP');
     await runbook();
-    child.kill('SIGCONT');
+    for (const { child } of servers) child.kill('SIGCONT');
   }
 
   /** Kills all servers, and starts no further one. */

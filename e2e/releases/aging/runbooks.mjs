@@ -53,13 +53,17 @@ export async function replaceElsewhere(cluster, id, dice) {
 export async function replaceFrozen(cluster, id, dice) {
   const { operator } = cluster;
   const replacement = () => startReplacementElsewhere(cluster, id, dice);
-  await operator.expectRefusal(id, () => operator.whileFrozen(id, replacement));
+  await operator.expectRefusal(id, () => operator.whileFrozen([id], replacement));
 }
 
 /** @type {Runbook} */
 export async function loseDisk(cluster, id, dice) {
   await discardDisk(cluster, id, dice);
-  await cluster.start([id], { flags: cluster.system === 'store' ? ['--join'] : [] });
+  if (cluster.system === 'store') return cluster.start([id], { flags: ['--join'] });
+  // A new register disk takes the layout from the peer that answers first. The seed chooses that peer, by delaying the others.
+  const peers = cluster.awake.filter((other) => other !== id);
+  const slowPeers = dice.pickSeveral(peers, peers.length - 1);
+  await cluster.operator.whileFrozen(slowPeers, () => cluster.start([id]));
 }
 
 /** The sleeper returns just as the server joins again, and so does not yet know of its removal. @type {Runbook} */
