@@ -8,10 +8,10 @@ import { sectionOf } from './operator.mjs';
 const fixedSeeds = [
   // S1 is replaced twice, and must keep running when the new disks of S2 and S3 meet its first replacement again.
   { system: 'ledger', seed: 989 },
-  // S2 is replaced and then moved. The later disks of S1 and S3 must dial it at its present address.
-  { system: 'registers', seed: 1435 },
-  // S4 is replaced, and later joins on an empty disk beside a lagging peer that still has the record of that replacement.
-  { system: 'store', seed: 179 },
+  // S3 is replaced and then moved. The new disk of S1 takes the layout from S3, and must dial its present address.
+  { system: 'registers', seed: 22 },
+  // S2 is replaced, and later joins on an empty disk beside a lagging peer that still has the record of that replacement.
+  { system: 'store', seed: 52 },
 ];
 
 const { SYSTEM, SEED, STEPS } = process.env;

@@ -163,11 +163,11 @@ export class Operator {
     this.start(id, this.#servers.get(id)?.flags ?? []);
   }
 
-  /** Waits until a server listens. It need not be ready. @param {string} id */
-  async untilStarted(id) {
+  /** Waits until a server's present process has logged a text. @param {string} id @param {string} text */
+  async untilLogged(id, text) {
     const server = this.#serverOf(id);
-    const findProblem = () => (server.output.includes('server-started') ? '' : `${id}: ${tailOf(server.output)}`);
-    await this.waitOut(`${id} has started`, findProblem);
+    const findProblem = () => (server.output.includes(text) ? '' : `${id}: ${tailOf(server.output)}`);
+    await this.waitOut(`${id} has logged ${text}`, findProblem);
   }
 
   /** @param {string[]} ids @param {NodeJS.Signals} signal */

@@ -145,7 +145,7 @@ export class Cluster {
       if (this.system === 'store') own.push('--client', addressIn(this.clients, id));
       this.operator.start(id, [...own, ...flags]);
     }
-    for (const id of ids) await this.operator.untilStarted(id);
+    for (const id of ids) await this.operator.untilLogged(id, 'server-started');
   }
 
   #tokenScheme() {

@@ -70,7 +70,13 @@ export async function loseDisk(cluster, id, dice) {
 export async function loseDiskAndWake(cluster, id, dice) {
   const sleeper = cluster.sleeper ?? assert.fail('no server sleeps');
   await discardDisk(cluster, id, dice);
-  await Promise.all([cluster.start([id], { flags: ['--join'] }), wake(cluster, sleeper, dice)]);
+  // The other servers are delayed, or the sleeper would usually catch up before the new disk reaches it.
+  const slowPeers = cluster.awake.filter((other) => other !== id);
+  await cluster.operator.whileFrozen(slowPeers, async () => {
+    await wake(cluster, sleeper, dice);
+    await cluster.start([id], { flags: ['--join'] });
+    await cluster.operator.untilLogged(id, `"peer":"${sleeper}"`);
+  });
 }
 
 /** Gives a ledger or key-value server a new address. @type {Runbook} */
