@@ -20,6 +20,9 @@ import { repository } from '../../tools/build/shipped.mjs';
 
 const refusedExitCode = 4;
 
+/** A command that hangs fails before its test times out, so that the test can report it and clean up. */
+const longestCommandMs = 180_000;
+
 /** A server keeps these flags until a runbook says otherwise. */
 const lastingFlags = ['--join', '--replacement'];
 
@@ -98,7 +101,7 @@ export class Operator {
     const programs = { NODE: process.execPath, CLI: join(repository, 'apps/cli/bin/synod.js') };
     const env = { ...process.env, ...(this.usesTls ? admin : {}), ...programs };
     const script = `synod() { "$NODE" "$CLI" "$@"; }\n${line}`;
-    return promisify(execFile)('sh', ['-ec', script], { cwd: this.directory, env }).then(
+    return promisify(execFile)('sh', ['-ec', script], { cwd: this.directory, env, timeout: longestCommandMs }).then(
       ({ stdout }) => ({ failure: '', stdout }),
       (error) => ({ failure: `${line}\n${error.stdout}${error.stderr}`, stdout: String(error.stdout) }),
     );
