@@ -21,8 +21,8 @@ export const mutants = [
     name: 'a checkpoint of a former owner',
     rule: 'a former owner leaves the files of the next one alone',
     file: 'src/table.ts',
-    find: 'await this.#requireOnlyOwner();\n      await write();',
-    replace: 'await write();',
+    find: 'await this.#requireOnlyOwner();\n      await write().catch(',
+    replace: 'await write().catch(',
     killedBy: { file: 'src/other-owner.test.ts', test: 'a former owner makes no checkpoint' },
   },
   {
