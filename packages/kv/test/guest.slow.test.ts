@@ -15,7 +15,9 @@ async function run(name: string, kind?: string, more: object = {}): Promise<stri
   const directory = temporaryDirectory();
   const options = JSON.stringify({ kind, addresses: await freeAddresses(3), ...more });
   const args = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, programs, name, directory, options];
-  const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
+  // glibc would reserve 64 MiB for each thread that happens to allocate, which would blur what the store reserves.
+  const env = { ...process.env, MALLOC_ARENA_MAX: '1' };
+  const { stdout } = await promisify(execFile)('sh', args, { env, timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
   return stdout.trim();
 }
 

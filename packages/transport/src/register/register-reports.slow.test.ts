@@ -97,6 +97,8 @@ describe('cells', () => {
       expect(key).toMatch(/^big/);
       break;
     }
+    // Until the cancellation arrives, the server may fill the client's window. This call follows it on the connection.
+    await calls.inspect('a');
     const asked = s1.commands.length;
     await calls.inspect('a');
     expect(s1.commands.length).toBeLessThan(asked + 3);
