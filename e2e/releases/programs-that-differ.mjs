@@ -114,6 +114,13 @@ const usesPublicErrors = {
  * @type {Record<string, { file: string, edits: string[][] }[]>}
  */
 export const repairs = {
+  '2d04e986': [
+    {
+      file: 'packages/kv/test/guest.slow.test.ts',
+      reason: 'Its limits are those for Node 20. Later versions hold up to four more descriptors of their own.',
+      edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 4)}"]],
+    },
+  ],
   df7de959: [awaitsMismatch('apps/cli/src/verify/record/workload.test.ts')],
   a0db18cf: [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
   '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts'), findsJoinedNode],
@@ -625,6 +632,10 @@ export const compileErrors = {
     "packages/rpc/src/errors/wire-errors.test.ts(133,81): error TS7006: Parameter 'details' implicitly has an 'any' type.",
     "packages/rpc/src/errors/wire-errors.test.ts(133,90): error TS7006: Parameter 'fields' implicitly has an 'any' type.",
     "packages/transport/src/ledger/ledger-connection.test.ts(19,72): error TS2353: Object literal may only specify known properties, and 'unservedService' does not exist in type 'ErrorFields'.",
+  ],
+  '2d04e986': [
+    // `Page.omitted` is `@internal`, and so no part of the promise.
+    "packages/transport/src/register/audible-part.test.ts(47,62): error TS2741: Property 'timestamp' is missing in type '{ cell: { counter: number; writer: string; incarnation: string; value: undefined; }; number: number; key: string; }' but required in type '{ readonly key: string; readonly timestamp: Timestamp; }'.",
   ],
 };
 
