@@ -117,7 +117,7 @@ export const repairs = {
   '2d04e986': [
     {
       file: 'packages/kv/test/guest.slow.test.ts',
-      reason: 'Its limits are those for Node 20. Later versions hold up to four more descriptors of their own.',
+      // Its limits are those for Node 20. Later versions hold up to four more descriptors of their own.
       edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 4)}"]],
     },
   ],
