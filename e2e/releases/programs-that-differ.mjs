@@ -117,8 +117,8 @@ export const repairs = {
   '2d04e986': [
     {
       file: 'packages/kv/test/guest.slow.test.ts',
-      // Its limits are those for Node 20. Later versions hold up to four more descriptors of their own.
-      edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 4)}"]],
+      // Its limits are those for Node 20. Later versions hold up to four more descriptors, and one more for each of two threads.
+      edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 6)}"]],
     },
   ],
   df7de959: [awaitsMismatch('apps/cli/src/verify/record/workload.test.ts')],
