@@ -81,7 +81,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: synod
-          image: synod:0.14.0 # replace with the image that you built and pushed
+          image: synod:0.15.0 # replace with the image that you built and pushed
           command: [synod-kv-server]
           args:
             # A volume remembers this name. Write --cluster=synod for volumes from the manifest of 0.3.0.

@@ -88,7 +88,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: synod
-          image: synod:0.14.0 # replace with the image that you built and pushed
+          image: synod:0.15.0 # replace with the image that you built and pushed
           command: [synod-register-server] # for a ledger: synod-paxos-server
           args:
             - --config=/etc/synod/config/cluster.yaml

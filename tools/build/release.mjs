@@ -90,7 +90,7 @@ function readArguments() {
     });
     const [version = '', ...others] = positionals;
     if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version) || others.length > 0)
-      throw new Error('give one version, such as 0.14.0');
+      throw new Error('give one version, such as 0.15.0');
     // There is no default, so that a trial cannot reach a public registry.
     if (!values.registry || !URL.canParse(values.registry)) throw new Error('--registry must be a URL');
     return { version, registry: values.registry, sourceUrl: values['source-url'] };

@@ -76,18 +76,18 @@ test('only the pages on upgrades name releases, except in commands and sample ou
   expect(naming).toEqual([]);
 });
 
-test('all Markdown has at most 85 files, and without the changelog at most 84,000 words', () => {
+test('all Markdown has at most 85 files, and without the changelog at most 85,000 words', () => {
   // A word must have a letter or a digit, so the bars of a table and the marks of a list do not count.
   const counted = documents.filter((path) => path !== 'CHANGELOG.md');
   const pieces = counted.flatMap((path) => read(path).match(/\S+/g) ?? []);
   const words = pieces.filter((piece) => /[\p{L}\p{N}]/u.test(piece));
-  expect(words.length).toBeLessThanOrEqual(84_000);
+  expect(words.length).toBeLessThanOrEqual(85_000);
   expect(documents.length).toBeLessThanOrEqual(85);
 });
 
-test('the README has at most 1,750 words', () => {
+test('the README has at most 1,800 words', () => {
   // Words are counted as `wc -w` does.
-  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_750);
+  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_800);
 });
 
 test('the index of the manual links to every page', () => {

@@ -1,7 +1,7 @@
 // Which software a server runs, so that an operator can confirm an upgrade.
 
 /** That of package.json, which a bundle cannot read. `npm run release` rewrites this line. */
-const synodVersion = '0.14.0';
+const synodVersion = '0.15.0';
 
 /** The release of Synod that a server runs, and what it runs on. */
 export interface BuildInfo {
