@@ -9,6 +9,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
 import { buildRelease } from './build.mjs';
+import { newestRelease } from './releases.mjs';
 
 const kills = 12;
 const runsBetweenKills = 60;
@@ -47,9 +48,7 @@ const startsIn = (journal) => journal.filter(({ event }) => event === 'start');
 
 test.each([
   ['0.10.0', '633e6b2b'],
-  ['0.11.0', '59ee8f70'],
-  ['0.12.0', 'bf7976a1'],
-  ['0.13.0', '2d04e986'],
+  ['the newest release', newestRelease],
 ])(
   'workers of %s and of today share a backlog under kills, with no overlap, repeat or falling token',
   async (_version, commit) => {

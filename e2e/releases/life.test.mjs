@@ -11,7 +11,7 @@ import { repository } from '../../tools/build/shipped.mjs';
 import { buildRelease } from './build.mjs';
 import { CheckingWriter } from './checking-writer.mjs';
 import { commandsIn, Operator } from './operator.mjs';
-import { releases } from './releases.mjs';
+import { newestRelease } from './releases.mjs';
 import { ledgerWords, registerWords, storeWords } from './words.mjs';
 
 const systems = {
@@ -26,7 +26,7 @@ const repair = ofUpgrade.find((command) => command.startsWith('synod cluster rep
 
 let release, folder, operator, writer, ids;
 beforeAll(() => {
-  release = buildRelease(releases.at(-1));
+  release = buildRelease(newestRelease);
 }, 900_000);
 afterEach(async () => {
   await operator.close();

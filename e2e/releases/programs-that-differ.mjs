@@ -601,6 +601,7 @@ export const differences = {
   '59ee8f70': [ownVersion],
   bf7976a1: [ownVersion],
   '2d04e986': [ownVersion],
+  d2890315: [ownVersion],
 };
 
 /**

@@ -15,7 +15,11 @@ export const releases = [
   '59ee8f70',
   'bf7976a1',
   '2d04e986',
+  'd2890315',
 ];
+
+/** The release from which users upgrade, and to which they go back. */
+export const newestRelease = /** @type {string} */ (releases.at(-1));
 
 /** Those whose programs and servers are run. A night takes only the newest. */
 export const testedReleases = isBeforeRelease ? releases : releases.slice(-1);

@@ -1,4 +1,4 @@
-// A deploy can be rolled back. Today's code adds no stored format to those of 0.13.0, so that release opens all it writes.
+// A deploy can be rolled back. Today's code adds no stored format, so the newest release opens all that it writes.
 import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import { expectOpensWhole } from '../../tools/compatibility/open-fixture.mjs';
 import { writeFixture } from '../../tools/compatibility/write-fixture.mjs';
 import { startHost } from '../../tools/compatibility/host.mjs';
 import { buildRelease } from './build.mjs';
+import { newestRelease } from './releases.mjs';
 
 jest.setTimeout(300_000);
 const buildTimeoutMs = 900_000;
@@ -20,7 +21,7 @@ let directory;
 const hosts = [];
 
 beforeAll(() => {
-  released = buildRelease('2d04e986');
+  released = buildRelease(newestRelease);
 }, buildTimeoutMs);
 
 beforeEach(() => {
@@ -32,7 +33,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-describe('0.13.0 opens a cluster of today, finds everything, and takes new writes', () => {
+describe('the newest release opens a cluster of today, finds everything, and takes new writes', () => {
   test.each([
     ['ledger', 'restored'],
     ['accounts', 'killed'],
@@ -60,7 +61,7 @@ describe('0.13.0 opens a cluster of today, finds everything, and takes new write
   });
 });
 
-describe('0.13.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
+describe('the newest release opens a single-node store of today with its keys, leases, locks and jobs', () => {
   test.each(['stop', 'kill'])('after a %s', async (end) => {
     const store = await open(repository, { system: 'kv' });
     const contents = await fill(store);
@@ -132,7 +133,7 @@ test(
   buildTimeoutMs,
 );
 
-test('0.13.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
+test('the newest release reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
   const writer = await open(repository, { system: 'replica' });
   const outcomes = await writer.call('submitValues', 'in the snapshot');
   await writer.call('takeSnapshot');

@@ -2,6 +2,7 @@
 import { beforeAll, describe } from '@jest/globals';
 import { testSharing, useWorkers, withAddon, withoutAddon } from '../support/store-workers.mjs';
 import { buildRelease } from './build.mjs';
+import { newestRelease } from './releases.mjs';
 
 // The lock without the addon works only on Linux, and under musl LevelDB has a binary only for x64.
 const describeOnLinux = process.platform === 'linux' && process.arch === 'x64' ? describe : describe.skip;
@@ -30,9 +31,7 @@ describeOnLinux('with 0.5.0', () => {
 describeOnLinux.each([
   ['0.9.0', 'ebca1b4b'],
   ['0.10.0', '633e6b2b'],
-  ['0.11.0', '59ee8f70'],
-  ['0.12.0', 'bf7976a1'],
-  ['0.13.0', '2d04e986'],
+  ['the newest release', newestRelease],
 ])('with %s', (_version, commit) => {
   const old = released(commit);
   describe.each([

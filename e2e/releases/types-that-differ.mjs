@@ -149,4 +149,5 @@ export const reviewedTypeChanges = {
   '59ee8f70': [],
   bf7976a1: [],
   '2d04e986': [],
+  d2890315: [],
 };
