@@ -13,8 +13,8 @@ const ts = createRequire(import.meta.url)('typescript');
 const pickedMembers = [
   'Application.mayHaveOtherId',
   'Context.roles',
+  'DiskMembers.useIdSource',
   'GrpcHostOptions.isSocket',
-  'Machine.useIdSource',
   'PeerLinks.histories',
   'PeerLinks.refusalOf',
   'RegisterConnection.changeLayout',
