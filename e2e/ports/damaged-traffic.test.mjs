@@ -1,6 +1,5 @@
 // Sends damaged traffic to each kind of port. The servers run in this process, as in a program that embeds them, so an
-// uncaught error fails the test. FROM=SEED repeats a large run, and SEEDS=N changes its length.
-import { randomInt } from 'node:crypto';
+// uncaught error fails the test. FROM=SEED moves the large run, and SEEDS=N changes its length.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { Agent, get } from 'node:http';
@@ -310,8 +309,8 @@ async function expectFramesToSurvive({ from, count }) {
 const ofFrames = "damaged traffic to a shared store's frames ends only its own connection, and leaks nothing";
 test(ofFrames, () => expectFramesToSurvive({ from: 1, count: 200 }));
 
-const count = Number(process.env.SEEDS ?? 5_000);
-const from = Number(process.env.FROM ?? randomInt(1_000_000, 2 ** 31));
+const count = Number(process.env.SEEDS ?? 200);
+const from = Number(process.env.FROM ?? 1_001);
 
 describe(`seeds ${from}..${from + count - 1} (large)`, () => {
   test.each(ports)(

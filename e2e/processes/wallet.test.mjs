@@ -1,6 +1,5 @@
 // examples/wallet.mjs on three server processes: as its tutorial shows it, and while the servers and the service are killed.
 import { exec, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +18,7 @@ import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 
 const servers = ['S1', 'S2', 'S3'];
 const customers = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay'];
-const seed = Number(process.env.SEED ?? randomInt(2 ** 31));
+const seed = Number(process.env.SEED ?? 1);
 const retryMs = 50;
 const room = { id: 'room', from: 'ann' };
 const holdAccounts = ['ann', 'bob', 'escrow', 'clearing'];

@@ -236,16 +236,19 @@ for (const { name, start, isAvailable } of places) {
       await until(async () => (await kv.leases()).every((id) => before.has(id)), 'no new lease is left');
     });
 
-    test('(large) keeps the lease of a deleted TTL usable, and ends it long before its TTL', async () => {
-      const before = new Set(await kv.leases());
-      for (let i = 0; i < 3; i++) await kv.put('r', '', long);
-      const { lease } = (await kv.get('r'))!;
-      await kv.delete('r');
-      await kv.put('r', 'again', { lease });
-      await kv.delete('r');
-      const noneIsLeft = async () => (await kv.leases()).every((id) => before.has(id));
-      await until(noneIsLeft, 'no new lease is left', { timeoutMs: 180_000 });
-    }, 200_000);
+    // The client ends that lease after a real minute, and does so in the same way in each place.
+    if (name === "on Synod's servers") {
+      test('(large) keeps the lease of a deleted TTL usable, and ends it long before its TTL', async () => {
+        const before = new Set(await kv.leases());
+        for (let i = 0; i < 3; i++) await kv.put('r', '', long);
+        const { lease } = (await kv.get('r'))!;
+        await kv.delete('r');
+        await kv.put('r', 'again', { lease });
+        await kv.delete('r');
+        const noneIsLeft = async () => (await kv.leases()).every((id) => before.has(id));
+        await until(noneIsLeft, 'no new lease is left', { timeoutMs: 180_000 });
+      }, 200_000);
+    }
 
     test('(large) reports a transaction that deletes more than 64 MiB as done', async () => {
       for (let i = 0; i < 70; i++) await kv.put(`big/${i}`, Buffer.alloc(1_000_000));
