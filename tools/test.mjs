@@ -1,15 +1,15 @@
 // Runs one tier of checks (tools/jest/suites.mjs), and ends with one line of totals.
 //   node tools/test.mjs [nx options]        `npm test`: the quick tests
 //   node tools/test.mjs --ci                types, lint and the suites of .ci/run; the totals include `npm test`
-//   node tools/test.mjs --long [suite...]   `npm run test:long`: the whole long tier, or the named suites of any tier
-//     --before-release                      also the checks that a night leaves out
+//   node tools/test.mjs --long [suite...]   `npm run test:long`: the release gate, or the named suites of any tier
 // A passed test is one that Jest counted. Everything else that fails or did not run (a build, the static checks,
 // a file that does not load, a task without results) counts as one failure each.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { repository } from './build/shipped.mjs';
+import { currentTree, hasPassed, lineOf, readResults, record, unknownTree } from './jest/long-log.mjs';
 import { readOutcome, resultsFile } from './jest/results.mjs';
 import { tiers } from './jest/suites.mjs';
 import { leftOutOn } from './windows-projects.mjs';
@@ -76,7 +76,11 @@ async function runCi() {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
   const queue = [...tiers.ci];
   const runQueue = async () => {
-    while (queue.length > 0) await runSuite(queue.shift(), (suite) => runJest(suite));
+    while (queue.length > 0) {
+      const suite = queue.shift();
+      const { verdict, seconds } = await runSuite(suite);
+      summaries.push(`${suite.padEnd(14)}${verdict.padEnd(8)}${seconds.toFixed(0).padStart(6)} s`);
+    }
   };
   await Promise.all([runQueue(), runStaticChecks().then(runQueue)]);
 }
@@ -86,19 +90,51 @@ async function runStaticChecks() {
   if (exitCode !== 0) totals.failures.push('lint or typecheck failed');
 }
 
-/** A named suite always runs. Of the whole tier, Nx's cache answers for the suites that have passed on these files. */
+/** A named suite always runs. The gate skips the suites that have passed on the same files and Node. */
 async function runLong(args) {
-  if (args.includes('--before-release')) process.env.BEFORE_RELEASE = '1';
+  // The older releases, which this flag once added, always run.
   const named = args.filter((arg) => arg !== '--before-release');
   requireKnown(named);
-  const directly = (suite) => runJest(suite, '--failOnSkipped');
-  const asTask = (suite) => runNode([nx, 'run', 'e2e:e2e', `--suite=${suite}`, '--excludeTaskDependencies']);
-  const [suites, run] = named.length > 0 ? [named, directly] : [tiers.long, asTask];
+  process.env.PATH += delimiter + join(repository, '.nx/bin'); // where .ci/run unpacks etcd
+  const tree = currentTree();
+  const isGate = named.length === 0;
+  printLastResults(isGate ? tiers.gate : named, tree);
+  const suites = isGate ? tiers.gate.filter((suite) => !hasPassed(suite, tree)) : named;
+  for (const suite of isGate ? tiers.gate : []) {
+    if (!suites.includes(suite)) summaries.push(`${suite.padEnd(14)}had passed already`);
+  }
+
+  const { prepare } = await import('../e2e/support/prepare.mjs');
+  try {
+    prepare(suites);
+  } catch (error) {
+    totals.failures.push(`no suite has run, because this failed: ${error.message}`);
+    return;
+  }
+  // The suite `network` is one file that mostly sleeps, so the gate runs it beside the next ones.
+  const beside = isGate ? suites.filter((suite) => suite === 'network') : [];
+  const others = suites.filter((suite) => !beside.includes(suite));
+  await Promise.all([runAndRecord(beside, tree), runAndRecord(others, tree)]);
+}
+
+function printLastResults(suites, tree) {
+  console.log(`This is tree ${tree} on Node ${process.versions.node}. The last results:`);
   for (const suite of suites) {
-    // A suite that packs the tarball leaves copies of the workspaces in `dist`, where the build has links to them. A later
-    // suite that imports from both places would load each class twice.
-    await buildAll();
-    await runSuite(suite, run);
+    const last = readResults().findLast((result) => result.suite === suite);
+    console.log(last === undefined ? `${suite.padEnd(14)}has not run` : lineOf(last));
+  }
+}
+
+async function runAndRecord(suites, tree) {
+  for (const suite of suites) {
+    const { verdict, seconds } = await runSuite(suite);
+    if (verdict === 'skipped') totals.failures.push(`${suite} has skipped tests`);
+    const minutes = (seconds / 60).toFixed(1);
+    const testedTree = currentTree() === tree ? tree : unknownTree;
+    const result = { suite, verdict, minutes, node: process.versions.node, tree: testedTree };
+    record(result);
+    console.log(lineOf(result));
+    summaries.push(lineOf(result));
   }
 }
 
@@ -116,34 +152,27 @@ function requireKnown(suites) {
   }
 }
 
-/** Adds a suite to the totals. `run` starts it, and resolves to the exit code. */
-async function runSuite(suite, run) {
+/** Runs a suite, and adds it to the totals. */
+async function runSuite(suite) {
   console.log(`\n> ${suite}`);
   const start = performance.now();
   removeSync(resultsFile(suite));
-  const exitCode = await run(suite);
+  const exitCode = await runNode(['tools/jest/run.mjs', `--suite=${suite}`, '--verbose=false']);
   const outcome = readOutcome(suite, resultsFile(suite));
-  if (exitCode !== 0 && outcome.failures.length === 0) {
-    outcome.failures.push(outcome.skipped.length > 0 ? `${suite} has skipped tests` : `${suite} failed`);
-  }
+  if (exitCode !== 0 && outcome.failures.length === 0) outcome.failures.push(`${suite} failed`);
   add(outcome);
-  const seconds = Math.round((performance.now() - start) / 1000);
-  summaries.push(`${suite.padEnd(14)}${verdictOn(outcome).padEnd(12)}${String(seconds).padStart(5)} s`);
+  return { verdict: verdictOn(outcome), seconds: (performance.now() - start) / 1000 };
 }
 
 function verdictOn({ failures, skipped }) {
   if (failures.length > 0) return 'FAILED';
-  return skipped.length > 0 ? `${skipped.length} skipped` : 'ok';
+  return skipped.length > 0 ? 'skipped' : 'ok';
 }
 
 function add({ passed, skipped, failures }) {
   totals.passed += passed;
   totals.skipped.push(...skipped);
   totals.failures.push(...failures);
-}
-
-function runJest(suite, ...options) {
-  return runNode(['tools/jest/run.mjs', `--suite=${suite}`, '--verbose=false', ...options]);
 }
 
 function runNx(...args) {

@@ -7,10 +7,6 @@ on:
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
-    inputs:
-      before-release:
-        description: Also run the checks that a night leaves out
-        type: boolean
 
 permissions:
   contents: read
@@ -63,7 +59,9 @@ jobs:
         run: |
           node --input-type=module >> "$GITHUB_OUTPUT" <<'END'
           import { tiers } from './tools/jest/suites.mjs';
-          console.log('long=' + JSON.stringify(tiers.long));
+          const onDebian = ['large', 'programs']; // the job `debian` runs these
+          const others = [...tiers.gate, ...tiers.nightly].filter((suite) => !onDebian.includes(suite));
+          console.log('long=' + JSON.stringify(others));
           END
 
   long:
@@ -94,10 +92,36 @@ jobs:
       - name: Install WebKit, beside the runner's Chrome and Firefox
         if: matrix.suite == 'browser'
         run: sudo apt-get install --yes webkit2gtk-driver xvfb
-      - name: Install a real terminal
+      - name: Install a real terminal, and the shells whose completion is tested
         if: matrix.suite == 'processes'
-        run: sudo apt-get install --yes xterm xvfb
-      - run: npm run test:long -- ${{ matrix.suite }} ${{ inputs.before-release && '--before-release' || '' }}
+        run: sudo apt-get install --yes xterm xvfb zsh fish
+      - name: Install PostgreSQL, and put its programs on the PATH
+        if: matrix.suite == 'benchmarks'
+        run: |
+          sudo apt-get install --yes postgresql
+          printf '%s\n' /usr/lib/postgresql/*/bin >> "$GITHUB_PATH"
+      - run: npm run test:long -- ${{ matrix.suite }}
+
+  # `large` compares the store with Debian 12's etcd, and `programs` takes packages from Debian's mirror.
+  debian:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-bookworm
+      options: --init --privileged # the tests of full disks mount file systems
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [large, programs]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install --yes etcd-server etcd-client
+      - run: npm run test:long -- ${{ matrix.suite }}
 
   search:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -32,7 +32,7 @@ test('the root package has the commands and exactly the third-party dependencies
 describe('installed from the tarball (large)', () => {
   let project;
   beforeAll(async () => {
-    project = await npmInstall([await packRoot()]);
+    project = await npmInstall([packRoot()]);
   }, installTimeoutMs);
 
   test('the package has the size that the manual states', () => expectStatedSize(project, 'synod'));

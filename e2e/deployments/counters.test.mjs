@@ -53,7 +53,7 @@ let port;
 let complaints = '';
 
 beforeAll(async () => {
-  const project = await npmInstall([await packRoot(), 'express@5.3.0', 'express-rate-limit@8.7.6']);
+  const project = await npmInstall([packRoot(), 'express@5.3.0', 'express-rate-limit@8.7.6']);
   writeFileSync(join(project, 'service.mjs'), service);
   primary = spawn(process.execPath, ['service.mjs'], { cwd: project });
   primary.stderr.on('data', (chunk) => (complaints += chunk));

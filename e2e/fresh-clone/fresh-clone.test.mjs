@@ -8,7 +8,7 @@ import { binOf, cleanClone, installTimeoutMs, run } from '../support/installed-p
 jest.setTimeout(2 * installTimeoutMs);
 
 /** What npm and Jest have set for this run would lead the clone's tools to this checkout. */
-const inherited = /^(JEST_|npm_(config_local_prefix|package_|lifecycle_|command)|INIT_CWD$|NODE_ENV$|BEFORE_RELEASE$)/;
+const inherited = /^(JEST_|npm_(config_local_prefix|package_|lifecycle_|command)|INIT_CWD$|NODE_ENV$)/;
 const unset = Object.keys(process.env).filter((name) => inherited.test(name));
 const env = Object.fromEntries(unset.map((name) => [name, undefined]));
 
@@ -69,32 +69,34 @@ test('`nx run-many -t build test` builds and tests every project of a fresh clon
   expect(await run('git', ['status', '--porcelain'], clone)).toBe('');
 });
 
-test('the cache remembers a suite that has passed, but not one with a skipped test, and a named suite always runs', () => {
-  const write = (call) =>
-    writeFileSync(
-      join(clone, 'e2e/workflow/workflow.test.mjs'),
-      `import { test } from '@jest/globals';\n${call}('one', () => {});\n`,
-    );
-  const asTask = () => nx('run', 'e2e:e2e', '--suite=workflow', '--excludeTaskDependencies');
-  const byName = () => run(process.execPath, ['tools/test.mjs', '--long', 'workflow'], clone, env);
-  const resultsOfRun = () => readFileSync(join(clone, '.nx/results/suites/workflow.json'), 'utf8');
-  return withChange(
-    () => write('test'),
-    async () => {
-      await asTask();
-      const first = resultsOfRun();
-      expect(await byName()).toContain('1 passed, 0 failed');
-      expect(resultsOfRun()).not.toBe(first);
-      await asTask();
-      expect(resultsOfRun()).toBe(first);
+test('the gate skips what has passed on the same files, and repeats what has failed, skipped a test or changed', () => {
+  const write = (suite, body) =>
+    writeFileSync(join(clone, `e2e/${suite}/${suite}.test.mjs`), `import { test } from '@jest/globals';\n${body}\n`);
+  const long = (args = [], variables = {}) =>
+    run('npm', ['run', 'test:long', '--', ...args], clone, { ...env, ...variables }).catch(({ message }) => message);
+  const suitesRunBy = async (...args) => (await long(...args)).match(/(?<=^> )(workflow|dashboard)$/gm) ?? [];
+  const failsOnRequest = "test('one', () => { if (process.env.FAIL) throw new Error('as requested'); });";
 
-      // The sample suite gets a skipped test, which must keep it out of the cache.
-      write('test.skip');
-      await expect(asTask()).rejects.toThrow('does not count as passed');
-      await expect(asTask()).rejects.toThrow('does not count as passed');
-      await expect(byName()).rejects.toThrow('0 passed, 1 failed');
-    },
-  );
+  function shrinkGate() {
+    const file = join(clone, 'tools/jest/suites.mjs');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^ {2}gate: .*/m, "gate: ['workflow', 'dashboard'],"));
+    write('workflow', failsOnRequest);
+    write('dashboard', "test('one', () => {});");
+  }
+
+  return withChange(shrinkGate, async () => {
+    expect(await long(['workflow'])).toMatch(/^workflow +has not run$.*^workflow +ok +[\d.]+ min +Node \d/ms);
+    expect(await suitesRunBy()).toEqual(['dashboard']);
+    expect(await suitesRunBy()).toEqual([]);
+
+    expect(await long(['workflow'], { FAIL: '1' })).toContain('0 passed, 1 failed');
+    expect(await long()).toMatch(/^workflow +FAILED .*^> workflow$.*^1 passed, 0 failed$/ms);
+
+    write('dashboard', "test.skip('one', () => {});");
+    expect(await suitesRunBy(['workflow'], { SEEDS: '1' })).toEqual(['workflow']);
+    expect(await suitesRunBy()).toEqual(['workflow', 'dashboard']);
+    expect(await long()).toMatch(/^dashboard +skipped .*^> dashboard$.*^0 passed, 1 failed$/ms);
+  });
 });
 
 test('one command adds a package that passes all checks', () =>

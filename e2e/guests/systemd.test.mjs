@@ -78,7 +78,7 @@ async function greeting() {
   beforeAll(async () => {
     const programs = unpackPrograms(join(scratch, 'debian'));
     // The guest has no network, so the host does the manual's `npm install --global` for it.
-    const prefix = dirname(await npmInstallGlobally(await packRoot()));
+    const prefix = dirname(await npmInstallGlobally(packRoot()));
     execFileSync('cp', ['--archive', join(prefix, 'bin'), join(prefix, 'lib'), programs]);
     guest = new Guest(programs, scratch);
     await guest.boot();

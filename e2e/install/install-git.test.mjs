@@ -17,7 +17,6 @@ import {
   tryProject,
 } from '../support/installed-package.mjs';
 import { danglingReferences } from '../support/installed-pages.mjs';
-import { isBeforeRelease } from '../../tools/jest/suites.mjs';
 
 jest.setTimeout(installTimeoutMs);
 
@@ -34,27 +33,22 @@ test('the npm of this machine installs libraries and commands that work', async 
   await tryProject(project);
 });
 
-if (isBeforeRelease) {
-  test('pnpm installs libraries and commands that work', async () => {
-    const env = await packageManager(pnpm);
-    const project = newProject();
-    const commit = (await run('git', ['rev-parse', 'HEAD'], copy)).trim();
-    const builds = [`synod@${url}#${commit}`, 'classic-level', 'protobufjs'].map((name) => `--allow-build=${name}`);
-    await run('pnpm', ['add', ...builds, url], project, env);
-    await tryProject(project);
-  });
+test('pnpm installs libraries and commands that work', async () => {
+  const env = await packageManager(pnpm);
+  const project = newProject();
+  const commit = (await run('git', ['rev-parse', 'HEAD'], copy)).trim();
+  const builds = [`synod@${url}#${commit}`, 'classic-level', 'protobufjs'].map((name) => `--allow-build=${name}`);
+  await run('pnpm', ['add', ...builds, url], project, env);
+  await tryProject(project);
+});
 
-  // npm 12 needs a newer Node, which comes from conda-forge.
-  (hasMicromamba ? test : test.skip)(
-    'npm 12 installs libraries and commands that work (needs micromamba)',
-    async () => {
-      const env = await packageManager('npm@12.2.3', condaPrograms('nodejs'));
-      expect(await run('npm', ['--version'], scratch, env)).toMatch(/^12\./);
-      await tryProject(await npmInstall(['--allow-git=root', url], env), env);
-    },
-  );
+// npm 12 needs a newer Node, which comes from conda-forge.
+(hasMicromamba ? test : test.skip)('npm 12 installs libraries and commands that work (needs micromamba)', async () => {
+  const env = await packageManager('npm@12.2.3', condaPrograms('nodejs'));
+  expect(await run('npm', ['--version'], scratch, env)).toMatch(/^12\./);
+  await tryProject(await npmInstall(['--allow-git=root', url], env), env);
+});
 
-  test('the commands work after a global install', async () => {
-    await tryCommands(await npmInstallGlobally('--allow-git=root', url));
-  });
-}
+test('the commands work after a global install', async () => {
+  await tryCommands(await npmInstallGlobally('--allow-git=root', url));
+});

@@ -23,7 +23,7 @@ jest.setTimeout(installTimeoutMs);
 
 let tarball;
 beforeAll(async () => {
-  tarball = await packRoot();
+  tarball = packRoot();
 });
 
 test('the commands work after a global install', async () => {

@@ -19,6 +19,7 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { stagedFolderOf } from '../../tools/build/shipped.mjs';
 import { exampleIn, onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
+import { registryCertificates } from '../support/checkouts.mjs';
 import { Editor } from '../support/editor.mjs';
 import { danglingReferences } from '../support/installed-pages.mjs';
 
@@ -170,7 +171,7 @@ function targetsOf(entry, directory) {
 function run(command, args, cwd) {
   const { status, signal, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: command === 'npm' ? process.env.CA_CERTS_FOR_NPM : undefined },
+    env: { ...process.env, ...registryCertificates },
     encoding: 'utf8',
     timeout: 180_000,
   });

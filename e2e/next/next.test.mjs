@@ -23,7 +23,7 @@ let project;
 const stops = [];
 
 beforeAll(async () => {
-  project = await npmInstall([await packRoot(), 'next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']);
+  project = await npmInstall([packRoot(), 'next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']);
   cpSync(template, project, { recursive: true });
 });
 

@@ -34,7 +34,7 @@ let project;
 const cleanups = [];
 
 beforeAll(async () => {
-  project = await npmInstall([await packRoot(), 'pm2@7.0.4', 'node-cron@4.6.2']);
+  project = await npmInstall([packRoot(), 'pm2@7.0.4', 'node-cron@4.6.2']);
 });
 
 afterEach(async () => {
@@ -103,7 +103,7 @@ test('no call of two busy workers fails in ten reloads', async () => {
 });
 
 test('four workers that keep node-cron go from 0.5.0 to today and back, and every tick runs once', async () => {
-  const released = await npmInstall([await packRelease(buildRelease('08a39da3'))]);
+  const released = await npmInstall([packRelease(buildRelease('08a39da3'))]);
   const [nodeCron] = blocks('js', join(repository, 'docs/guides/other-schedulers.md'));
   const reportsVersion = replaced(
     jobs,
@@ -144,7 +144,7 @@ test('four workers that keep node-cron go from 0.5.0 to today and back, and ever
 
 test('the tutorial of 0.6.0 is reloaded to scheduleJob, stopped over some ticks, and rolled back', async () => {
   const checkout = buildRelease('732965d9');
-  const released = await npmInstall([await packRelease(checkout)]);
+  const released = await npmInstall([packRelease(checkout)]);
   const [, releasedJobs] = blocks('js', join(checkout, tutorial));
   useSynodOf(released, deploy('schedule', storeOfOneHost));
   const { shell, logs, home, folder } = await underPm2('schedule', releasedJobs);

@@ -55,7 +55,7 @@ let nestFolder;
 const cleanups = [];
 
 beforeAll(async () => {
-  project = await npmInstall([await packRoot(), ...schedulers, ...nest, ...tools]);
+  project = await npmInstall([packRoot(), ...schedulers, ...nest, ...tools]);
   nestFolder = await compileNest('commonjs');
 });
 

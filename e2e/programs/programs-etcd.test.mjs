@@ -1,4 +1,4 @@
-// Runs the random comparison with etcd 3.5, whose protocol the servers announce. CI compares with 3.4.
+// Runs the random comparison with etcd 3.5, whose protocol the servers announce. The suite `large` compares with 3.4.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -10,6 +10,7 @@ import { until } from '@synod/kernel/testing';
 import { Pty } from '@synod/pty';
 import { repository } from '../../tools/build/shipped.mjs';
 import { exampleIn, onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
+import { registryCertificates } from '../support/checkouts.mjs';
 import {
   binOf,
   cleanClone,
@@ -141,7 +142,7 @@ test('where the registry wants a second factor, a release fails without a termin
   let terminal;
   try {
     await expect(run('npm', args, clone)).rejects.toThrow(/EOTP.*was not published/s);
-    terminal = new Pty('npm', args, { columns: 120, rows: 2_000, directory: clone });
+    terminal = new Pty('npm', args, { columns: 120, rows: 2_000, directory: clone, env: registryCertificates });
     for (let asked = 1; asked <= count; asked++) {
       await terminal.until((screen) => screen.filter((line) => line.includes('Enter OTP:')).length >= asked);
       terminal.press('123456\r');

@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../../tools/build/shipped.mjs';
+import { npmIn } from '../support/checkouts.mjs';
+import { makeOnce } from '../support/make-once.mjs';
 
 /**
  * Installs and builds a released commit in .nx/releases, unless that is done already.
@@ -11,31 +13,27 @@ import { repository } from '../../tools/build/shipped.mjs';
  */
 export function buildRelease(commit) {
   const folder = join(repository, '.nx', 'releases', commit);
-  const stamp = join(folder, '.built');
-  if (existsSync(stamp)) return folder;
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  makeOnce(folder, () => build(commit, folder));
+  return folder;
+}
+
+/**
+ * @param {string} commit
+ * @param {string} folder
+ */
+function build(commit, folder) {
+  mkdirSync(folder);
   const archive = execFileSync('git', ['archive', commit], { cwd: repository, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-x'], { cwd: folder, input: archive });
-  // The npm that runs this test names today's checkout as its prefix.
-  const env = {
-    ...process.env,
-    npm_config_local_prefix: undefined,
-    NODE_EXTRA_CA_CERTS: process.env['CA_CERTS_FOR_NPM'],
-    NX_WORKSPACE_ROOT_PATH: folder,
-  };
-  const npm = (/** @type {string[]} */ ...args) => execFileSync('npm', args, { cwd: folder, env, stdio: 'pipe' });
-  npm('ci', '--prefer-offline');
+  npmIn(folder, 'ci', '--prefer-offline');
   // Releases up to 0.7.0 have one TypeScript project at the root. Later ones build only with Nx.
   if (existsSync(join(folder, 'tsconfig.json'))) {
-    npm('run', 'codegen', '--workspaces', '--if-present');
-    npm('exec', '--', 'tsc', '-b', '--noCheck');
+    npmIn(folder, 'run', 'codegen', '--workspaces', '--if-present');
+    npmIn(folder, 'exec', '--', 'tsc', '-b', '--noCheck');
     // Releases up to 0.6.0 lack this step.
     const joinModules = join(folder, 'tools', 'build', 'join-modules.mjs');
     if (existsSync(joinModules)) execFileSync(process.execPath, [joinModules]);
   } else {
-    npm('run', 'build');
+    npmIn(folder, 'run', 'build');
   }
-  writeFileSync(stamp, '');
-  return folder;
 }

@@ -11,9 +11,10 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 import { jest, nodeFlags } from '../../tools/jest/command.mjs';
 import jestConfig from '../../tools/jest/jest.config.mjs';
+import { namesOf } from '../../tools/jest/suites.mjs';
 import { compileErrors, differences, repairs } from './programs-that-differ.mjs';
 import { extractPublicTests } from './public-tests.mjs';
-import { testedReleases } from './releases.mjs';
+import { releases } from './releases.mjs';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const tsc = join(repository, 'node_modules/typescript/bin/tsc');
@@ -31,7 +32,15 @@ const slow = [
 /** What must be among the tests that pass, if the release has it. The client's tests are in the server's folder. */
 const represented = ['packages/replica', 'packages/client', 'apps/kv-server', 'apps/cli'];
 
-describe.each(testedReleases)('what was written for %s', (release) => {
+/**
+ * A test file runs once for each of its versions, in the newest release that has it. Earlier releases with the same text
+ * take the results from here. So a new release adds only the files that it has changed.
+ */
+const resultsByVersion = new Map();
+/** The texts of the examples that have run, for the same purpose. */
+const triedExamples = new Set();
+
+describe.each(releases.toReversed())('what was written for %s', (release) => {
   let root;
   let projects;
   let examples;
@@ -73,7 +82,9 @@ describe.each(testedReleases)('what was written for %s', (release) => {
       const files = examples.map(({ file }) => file);
       const flags = ['--ignoreConfig', '--noCheck', '--noResolve', '--module', 'nodenext', '--target', 'es2023'];
       await succeed(process.execPath, [tsc, ...flags, ...files], root);
-      for (const { file, project } of examples) {
+      for (const { file, project, code } of examples) {
+        if (triedExamples.has(code)) continue;
+        triedExamples.add(code);
         const [script, folder] = [join(root, file.replace(/ts$/, 'js')), mkdtempSync(join(root, 'example-'))];
         const isServer = project === '.' && readFileSync(script, 'utf8').includes('startReplica');
         if (isServer) expect(await playCluster(script, folder)).toEqual(['1', '2', '3']);
@@ -88,17 +99,12 @@ describe.each(testedReleases)('what was written for %s', (release) => {
     'runs: the tests of the public API',
     async () => {
       const quick = tests.filter((file) => !slow.some((pattern) => pattern.test(file)));
-      // Without the condition `@synod/source`, imports resolve to the built files that users get.
-      const config = { ...jestConfig, rootDir: root, testEnvironmentOptions: {}, transformIgnorePatterns: ['\\.js$'] };
-      const report = join(root, 'report.json');
-      const flags = ['--config', JSON.stringify(config), '--maxWorkers=2', '--json', '--outputFile', report];
-      const { output } = await run(
-        process.execPath,
-        [...nodeFlags, jest, ...flags, '--runTestsByPath', ...quick],
-        root,
-      );
-      if (!existsSync(report)) throw new Error(output);
-      const results = JSON.parse(readFileSync(report, 'utf8')).testResults.flatMap((suite) => resultsOf(root, suite));
+      const versionOf = (file) => `${file}\n${readFileSync(join(root, file), 'utf8')}`;
+      const changed = quick.filter((file) => !resultsByVersion.has(versionOf(file)));
+      for (const suite of await runTests(root, changed)) {
+        resultsByVersion.set(versionOf(relative(root, suite.name)), resultsOf(root, suite));
+      }
+      const results = quick.flatMap((file) => resultsByVersion.get(versionOf(file)));
       const failures = results.filter(({ status }) => status === 'failed').map(({ name, message }) => [name, message]);
       expectOnlyReviewed(failures, differences[release]);
       const passed = results.filter(({ status }) => status === 'passed');
@@ -108,6 +114,19 @@ describe.each(testedReleases)('what was written for %s', (release) => {
     limitMs,
   );
 });
+
+/** Runs test files without their large tests, and returns Jest's report on each file. */
+async function runTests(root, files) {
+  if (files.length === 0) return [];
+  // Without the condition `@synod/source`, imports resolve to the built files that users get.
+  const config = { ...jestConfig, rootDir: root, testEnvironmentOptions: {}, transformIgnorePatterns: ['\\.js$'] };
+  const report = join(root, 'report.json');
+  const flags = ['--config', JSON.stringify(config), '--maxWorkers=2', '--json', '--outputFile', report];
+  const selection = ['-t', namesOf('test').source, '--runTestsByPath', ...files];
+  const { output } = await run(process.execPath, [...nodeFlags, jest, ...flags, ...selection], root);
+  if (!existsSync(report)) throw new Error(output);
+  return JSON.parse(readFileSync(report, 'utf8')).testResults;
+}
 
 function repair(file, edits) {
   for (const [before, after] of edits) {
@@ -126,7 +145,7 @@ async function extractExamples(root, projects) {
     if (code === undefined) continue;
     const file = `readme/${project === '.' ? 'root' : project.replace('/', '-')}.ts`;
     writeFileSync(join(root, file), await onFreePorts(code));
-    examples.push({ project, file });
+    examples.push({ project, file, code });
   }
   return examples;
 }

@@ -7,11 +7,12 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { ownBuild } from '@synod/kernel/internal/build-info';
 import { until } from '@synod/kernel/testing';
+import { linkVersions } from '../../packages/rpc/src/peer/link-versions.js';
 import { ids, load as importFrom, startCluster, synod } from '../../tools/compatibility/cluster.mjs';
 import { collect, phases, systems } from '../../tools/compatibility/systems.mjs';
 import { repository } from '../../tools/build/shipped.mjs';
 import { buildRelease } from './build.mjs';
-import { testedReleases } from './releases.mjs';
+import { releaseOfLinkVersion, rolledReleases } from './releases.mjs';
 
 const accountAt = { S1: 'alice', S2: 'bob', S3: 'carol' };
 
@@ -124,7 +125,12 @@ function reportedVersion(checkout) {
   return JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
 }
 
-describe.each(testedReleases)('from %s', (release) => {
+test('each link version that a server accepts has a release to upgrade from', () => {
+  const accepted = upTo(linkVersions.max).filter((version) => version >= linkVersions.min);
+  expect(Object.keys(releaseOfLinkVersion).map(Number)).toEqual(accepted);
+});
+
+describe.each(rolledReleases)('from %s', (release) => {
   let checkout;
   beforeAll(() => void (checkout = buildRelease(release)), 900_000);
 

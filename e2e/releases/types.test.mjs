@@ -6,23 +6,31 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { repository } from '../../tools/build/shipped.mjs';
 import { buildRelease } from './build.mjs';
-import { testedReleases } from './releases.mjs';
+import { builtReleases, releases } from './releases.mjs';
 import { typeChanges } from './type-changes.mjs';
 import { reviewedTypeChanges } from './types-that-differ.mjs';
 
 const limitMs = 900_000;
 
-describe.each(testedReleases)('the types of %s', (release) => {
+test.each(releases)(
+  'the program that uses the types of %s compiles today',
+  (release) => {
+    expect(compile(`${release}.mts`, repository)).toEqual({ status: 0, stdout: '' });
+  },
+  limitMs,
+);
+
+// Each other release was compared while it was the newest, and the next release has kept its types.
+describe.each(builtReleases)('the types of %s', (release) => {
   let checkout;
   beforeAll(() => {
     checkout = buildRelease(release);
   }, limitMs);
 
   test(
-    'have a program that compiles with that release and with today',
+    'have a program that compiles with that release',
     () => {
       expect(compile(`${release}.mts`, checkout)).toEqual({ status: 0, stdout: '' });
-      expect(compile(`${release}.mts`, repository)).toEqual({ status: 0, stdout: '' });
     },
     limitMs,
   );

@@ -1,8 +1,8 @@
 // Programs from conda-forge for the long tier: the newest Node, Node for Windows, Kubernetes, actionlint, Traefik.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../../tools/build/shipped.mjs';
+import { makeOnce } from './make-once.mjs';
 
 /** Tests that install from conda-forge are skipped without micromamba. */
 export const hasMicromamba = spawnSync('micromamba', ['--version']).status === 0;
@@ -15,9 +15,8 @@ export const hasMicromamba = spawnSync('micromamba', ['--version']).status === 0
  */
 export function condaPrograms(spec) {
   const prefix = prefixOf(spec);
-  const bin = join(prefix, 'bin');
-  if (!existsSync(bin)) install(spec, prefix);
-  return bin;
+  makeOnce(prefix, () => install(spec, prefix));
+  return join(prefix, 'bin');
 }
 
 /**
@@ -29,9 +28,8 @@ export function condaPrograms(spec) {
 export function condaWindowsNode(major) {
   const spec = `nodejs=${major}`;
   const prefix = prefixOf(`win-64-${spec}`);
-  const program = join(prefix, 'node.exe');
-  if (!existsSync(program)) install(spec, prefix, ['--platform', 'win-64']);
-  return program;
+  makeOnce(prefix, () => install(spec, prefix, ['--platform', 'win-64']));
+  return join(prefix, 'node.exe');
 }
 
 /** @param {string} name */

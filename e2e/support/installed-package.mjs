@@ -1,21 +1,12 @@
 // Shared by the tests that install the root package as users do. Each test file gets a scratch folder of its own.
 import { execFile } from 'node:child_process';
-import {
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, expect } from '@jest/globals';
 import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 import { repository, shippedWorkspaces } from '../../tools/build/shipped.mjs';
+import { copyCheckout, pack, packCopy, registryCertificates } from './checkouts.mjs';
 
 /** @typedef {Record<string, string | undefined>} Environment */
 
@@ -56,11 +47,9 @@ void main();
 /** What `main.js` prints. */
 export const printed = '42 S1 2 true\n';
 
-/** Packs the build that is there, because other tests may be reading it. Returns the tarball's path. */
-export async function packRoot() {
-  const folder = mkdtempSync(join(scratch, 'tarball-'));
-  await run('npm', ['pack', '--pack-destination', folder], repository, { SYNOD_SKIP_BUILD: '1' });
-  return join(folder, ...readdirSync(folder));
+/** The path of today's tarball. `npm run test:long` has packed it; a test that is run without that packs its own. */
+export function packRoot() {
+  return process.env.SYNOD_TARBALL ?? packCopy(scratch);
 }
 
 /**
@@ -68,20 +57,14 @@ export async function packRoot() {
  *
  * @param {string} checkout from `buildRelease`
  */
-export async function packRelease(checkout) {
-  const folder = mkdtempSync(join(scratch, 'tarball-'));
-  // The npm that runs this test names today's checkout as its prefix.
-  await run('npm', ['pack', '--pack-destination', folder], checkout, { npm_config_local_prefix: checkout });
-  return join(folder, ...readdirSync(folder));
+export function packRelease(checkout) {
+  return pack(checkout, mkdtempSync(join(scratch, 'tarball-')));
 }
 
 /** Makes a new git repository with the files as they are now, committed or not, and returns its folder. */
 export async function cleanClone() {
   const clone = mkdtempSync(join(scratch, 'repository-'));
-  const files = await run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], repository);
-  for (const file of files.split('\0')) {
-    if (file && existsSync(join(repository, file))) cpSync(join(repository, file), join(clone, file));
-  }
+  copyCheckout(clone);
   const settings = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
   for (const args of [['init'], ['add', '-A'], [...settings, 'commit', '-qm', 'Test']]) await run('git', args, clone);
   return clone;
@@ -233,9 +216,7 @@ export function binOf(project) {
  * @returns {Promise<string>}
  */
 export function run(command, args, cwd, more) {
-  const certificates = process.env.CA_CERTS_FOR_NPM ?? process.env.NODE_EXTRA_CA_CERTS;
-  const downloads = ['npm', 'pnpm', 'yarn'].includes(command);
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: downloads ? certificates : undefined, ...more };
+  const env = { ...process.env, ...registryCertificates, ...more };
   return new Promise((resolve, reject) => {
     const options = { cwd, env, timeout: installTimeoutMs * 0.8, maxBuffer: 64 * 2 ** 20 };
     const child = execFile(command, args, options, (error, stdout, stderr) => {

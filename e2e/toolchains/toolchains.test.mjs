@@ -49,7 +49,7 @@ const node = (...args) => run(process.execPath, args, project, env);
 beforeAll(async () => {
   cpSync(template, project, { recursive: true });
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
-  await run('npm', ['install', await packRoot(), '--prefer-offline', '--no-audit', '--no-fund'], project);
+  await run('npm', ['install', packRoot(), '--prefer-offline', '--no-audit', '--no-fund'], project);
 });
 
 beforeEach(async () => {

@@ -115,7 +115,7 @@ async function untilPrinted(program, isAwaited) {
 // The suite is skipped where Wine cannot be had, or micromamba is missing, which fetches Node for Windows.
 (hasWine && hasMicromamba ? describe : describe.skip)('under Wine', () => {
   beforeAll(async () => {
-    const project = await npmInstall([await packRoot()]);
+    const project = await npmInstall([packRoot()]);
     wine = new Wine(scratch);
     await wine.create();
     renameSync(project, join(wine.driveC, projectName));

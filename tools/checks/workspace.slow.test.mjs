@@ -46,7 +46,7 @@ test('every test file is run by exactly one tier, and every suite has files', ()
   const quick = Object.values(tasks.tasks)
     .filter(({ target }) => target.target === 'test')
     .flatMap(({ target }) => filesOf('test', graph.nodes[target.project].data.root));
-  const slow = [...tiers.ci, ...tiers.long, ...tiers.search];
+  const slow = [...tiers.ci, ...tiers.gate, ...tiers.nightly, ...tiers.search];
   expect(slow.filter((suite) => filesOf(suite).length === 0)).toEqual([]);
   const run = [...quick, ...slow.filter((suite) => suite !== 'large').flatMap((suite) => filesOf(suite))];
   const all = ['packages', 'apps', 'tools', 'e2e', 'examples']

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { isRunByCi } from '../jest/gate.mjs';
+import { suiteOf, tiers, timed } from '../jest/suites.mjs';
 import { onFreePorts } from './example-on-free-ports.mjs';
 import { linkClone } from './link-clone.mjs';
 
@@ -90,6 +91,11 @@ test('the README has at most 1,800 words', () => {
   expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_800);
 });
 
+test('the README cites only suites of the release gate', () => {
+  const cited = read('README.md').match(/(?<=npm run test:long -- )[\w-]+/g);
+  expect(tiers.gate).toEqual(expect.arrayContaining(cited));
+});
+
 test('the index of the manual links to every page', () => {
   const linked = links(read('docs/README.md')).map((link) => join('docs', link.split('#')[0]));
   const pages = documents.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
@@ -113,6 +119,11 @@ describe('docs/reference/guarantees.md', () => {
       expect(tests.filter(({ file, name }) => !read(file).includes(name))).toEqual([]);
     },
   );
+
+  test('rests on no test that a release need not pass', () => {
+    const files = evidence.flatMap(({ tests }) => tests.map(({ file }) => file));
+    expect(files.filter((file) => ![...timed, ...tiers.gate].includes(suiteOf(file)))).toEqual([]);
+  });
 
   test('has a test that .ci/run runs for each guarantee', () => {
     const guarantees = evidence.filter((item) => 'guarantee' in item);

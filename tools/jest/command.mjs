@@ -34,5 +34,5 @@ export const jestEnvironment = {
   FORCE_COLOR: '0',
   // Node reads these at every start, 0.1 s for a whole bundle, and tests start it a thousand times. Only npm needs them.
   NODE_EXTRA_CA_CERTS: undefined,
-  CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS,
+  CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS ?? process.env.CA_CERTS_FOR_NPM,
 };

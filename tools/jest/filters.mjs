@@ -5,14 +5,14 @@ import { isAbsolute, relative, sep } from 'node:path';
  * The paths and patterns among Jest's arguments. Only Jest's own parser can tell them from the values of options.
  *
  * @param {string[]} args
- * @returns {Promise<string[]>}
+ * @returns {Promise<{ positionals: string[], patterns: string[] }>}
  */
 export async function filtersIn(args) {
   const mayHaveFilter = args.some((arg) => !arg.startsWith('-') || arg.startsWith('--testPathPatterns'));
-  if (!mayHaveFilter) return [];
+  if (!mayHaveFilter) return { positionals: [], patterns: [] };
   const { buildArgv } = await import('jest');
   const { _: positionals, testPathPatterns = [] } = await buildArgv(args);
-  return [...positionals, ...testPathPatterns].map(String);
+  return { positionals: positionals.map(String), patterns: testPathPatterns.map(String) };
 }
 
 /**

@@ -28,6 +28,15 @@ test.each([
   expect(listed(...args)).toEqual(['lock.slow.test.ts']);
 });
 
+test.each([
+  ['a path', ['src/lock.slow.test.ts']],
+  ['a path in an option', ['--testPathPatterns=src/lock.slow.test.ts']],
+])('the file that %s names runs once', (_, args) => {
+  expect(run('--suite=slow', ...args).status).toBe(0);
+  const { testResults } = JSON.parse(readFileSync(resultsFile('slow'), 'utf8'));
+  expect(testResults.map(({ name }) => basename(name))).toEqual(['lock.slow.test.ts']);
+});
+
 test('several filters select the files of each', () => {
   expect(listed('src/lock', 'mending')).toEqual(['lock.slow.test.ts', 'mending.slow.test.ts']);
 });

@@ -1,18 +1,17 @@
 // Runs Jest on the current folder, which is a project or the whole repository.
 //   node run.mjs [jest options]                the quick tests; a pattern selects among the files of all suites instead
 //   node run.mjs --suite=NAME [jest options]   one suite (tools/jest/suites.mjs); a path or a pattern narrows it
-//     --failOnSkipped                          a skipped test fails the run, so that Nx does not cache it as passed
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { repository } from '../build/shipped.mjs';
 import { jest, jestArguments, jestEnvironment, nodeFlags } from './command.mjs';
 import { filtersIn, selectedBy } from './filters.mjs';
-import { readOutcome, resultsFile } from './results.mjs';
-import { filesOf, namesOf, testRoots } from './suites.mjs';
+import { resultsFile } from './results.mjs';
+import { filesOf, namesOf, testRoots, tiers } from './suites.mjs';
 import { removeSync } from '../build/remove-sync.mjs';
 
-const isOwn = (/** @type {string} */ arg) => arg.startsWith('--suite=') || arg === '--failOnSkipped';
+const isOwn = (/** @type {string} */ arg) => arg.startsWith('--suite=');
 const given = process.argv.slice(2);
 const args = given.filter((arg) => !isOwn(arg));
 const named = given.find((arg) => arg.startsWith('--suite='))?.slice('--suite='.length);
@@ -26,12 +25,10 @@ const hasNamePattern = args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
 const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository, root)}`) : [];
 // The roots come first, because Jest would take a pattern that follows them for one more.
 const options = [...roots, ...jestArguments(process.cwd())];
-// These tests spend much of their time waiting for servers.
-if (['slow', 'processes'].includes(suite)) options.push('--maxWorkers=3');
-// These run beside `slow`, which takes longer than all of them together.
-if (['compatibility', 'e2e'].includes(suite)) options.push('--maxWorkers=2');
-// A guest has only one processor, so two can run side by side.
-if (suite === 'guests') options.push('--maxWorkers=2');
+// These tests spend much of their time waiting for servers, and on two cores Jest would start only one worker.
+if (['slow', ...tiers.gate].includes(suite) && suite !== 'guests') options.push('--maxWorkers=3');
+// The first three run beside `slow`, which takes longer than all of them together. A guest keeps one processor busy.
+if (['compatibility', 'e2e', 'tooling', 'guests'].includes(suite)) options.push('--maxWorkers=2');
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite(await filtersIn(args)));
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {
@@ -39,22 +36,22 @@ const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, 
   env: { ...process.env, ...jestEnvironment },
 });
 if (status !== 0) process.exit(status ?? 1);
-if (given.includes('--failOnSkipped') && readOutcome(suite, results).skipped.length > 0) {
-  fail(`The suite "${suite}" has skipped tests, so it does not count as passed.`);
-}
 const hasRunByName = named !== undefined && hasNamePattern && !args.includes('--listTests');
 if (hasRunByName && JSON.parse(readFileSync(results, 'utf8')).numPassedTests === 0) {
   fail(`No test of the suite "${suite}" has run under that name.`);
 }
 
-/** @param {string[]} filters */
-function optionsOfSuite(filters) {
+/** @param {{ positionals: string[], patterns: string[] }} given */
+function optionsOfSuite({ positionals, patterns }) {
+  const filters = [...positionals, ...patterns];
   const all = filesOf(suite, folder).map((file) => relative(folder, file));
   if (all.length === 0) fail(`No test file belongs to the suite "${suite}".`);
   const useless = filters.find((filter) => selectedBy(filter, all).length === 0);
   if (useless !== undefined) fail(`No test file of the suite "${suite}" matches "${useless}".`);
   const selected = new Set(filters.flatMap((filter) => selectedBy(filter, all)));
-  const files = filters.length > 0 ? [...selected] : all;
+  // Jest gets the positionals too, and would run a file twice that one of them names by its path.
+  const namedByPath = positionals.map((path) => resolve(path));
+  const files = (filters.length > 0 ? [...selected] : all).filter((file) => !namedByPath.includes(resolve(file)));
   removeSync(results);
   mkdirSync(dirname(results), { recursive: true });
   const names = hasNamePattern ? [] : ['-t', namesOf(suite).source];

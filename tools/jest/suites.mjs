@@ -5,19 +5,16 @@ import { repository } from '../build/shipped.mjs';
 
 /**
  * The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run.
- * A search can fail on any commit, also on one that has passed, so it runs only by name.
+ * The others run only by name. A search can fail on any commit, also on one that has passed.
  */
 export const tiers = {
   quick: ['test'],
-  ci: ['slow', 'compatibility', 'e2e', 'readme', 'ports'],
-  long: `large processes torture tooling mutants disks benchmarks browser releases fresh-clone install publish
-    toolchains next newest-node long-runs month network deployments kubernetes programs proxies pm2 dashboard
-    wine guests workflow`.split(/\s+/),
+  ci: ['slow', 'compatibility', 'e2e', 'readme', 'ports', 'tooling'],
+  gate: 'network programs torture browser processes large mutants install fresh-clone guests releases'.split(' '),
+  nightly: `disks benchmarks publish toolchains next newest-node long-runs month deployments kubernetes proxies pm2
+    dashboard wine workflow`.split(/\s+/),
   search: ['seeds'],
 };
-
-/** Whether the checks that a night leaves out are run too: `npm run test:long -- --before-release`. */
-export const isBeforeRelease = process.env.BEFORE_RELEASE === '1';
 
 /** A test with this in its name, or in that of its `describe`, moves from the first two tiers to the suite `large`. */
 export const largeTag = '(large)';
