@@ -2,7 +2,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/kernel/testing';
 import { Pty, type PtyOptions } from '@synod/pty';
@@ -30,7 +30,11 @@ export class Workbench {
   }
 
   write(name: string, text: string): Promise<void> {
-    return writeFile(join(this.folder, name), text);
+    return writeFile(resolve(this.folder, name), text);
+  }
+
+  remove(name: string): Promise<void> {
+    return rm(join(this.folder, name));
   }
 
   read(name: string): string {
@@ -78,6 +82,16 @@ export class Workbench {
   /** As `open`, on a terminal of another size, or with more in its environment. */
   openOn(terminal: Pick<PtyOptions, 'columns' | 'rows' | 'env'>, ...args: readonly string[]): Pty {
     return this.openShell(terminal, ['synod', ...args.map((word) => `'${word}'`)].join(' '));
+  }
+
+  /** Opens bash with job control and the prompt `shell>`. Its command `synod` is what is tested. */
+  async openInteractiveShell(terminal: Pick<PtyOptions, 'columns' | 'rows'>): Promise<Pty> {
+    await this.write('bashrc', `PS1='shell> '; unset HISTFILE; alias synod="'${process.execPath}' '${bin}'"`);
+    const env = { TMPDIR: this.folder, XDG_STATE_HOME: join(this.folder, 'state') };
+    const pty = new Pty('bash', ['--rcfile', 'bashrc'], { ...terminal, directory: this.folder, env });
+    this.#opened.push(pty);
+    await pty.shows('shell>');
+    return pty;
   }
 
   /** As `open`, for a command line in which `synod` is what is tested. */

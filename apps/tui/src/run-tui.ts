@@ -21,7 +21,7 @@ export interface TuiOptions extends TerminalOptions {
  */
 export async function runTui(options: TuiOptions): Promise<void> {
   const { historyFile } = options;
-  await runDisplay(options, (size, leave) => {
+  await runDisplay(options, (size, leave, suspend) => {
     return new Session(
       {
         feed: options.feed,
@@ -31,6 +31,7 @@ export async function runTui(options: TuiOptions): Promise<void> {
           if (historyFile !== undefined) appendHistory(historyFile, line);
         },
         leave,
+        suspend,
       },
       size,
       historyFile === undefined ? [] : readHistory(historyFile),

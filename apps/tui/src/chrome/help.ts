@@ -4,15 +4,16 @@ import type { PaneRegion } from '../layout/region.js';
 import { padEnd } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 import type { Binding, Place } from '../input/action.js';
+import { suspendKey } from '../input/general-keys.js';
 import { offeredBindings, showKey } from '../input/keymap.js';
 import type { Ui } from '../ui/ui.js';
 import type { Scene } from '../views/view.js';
 import { views } from '../views/views.js';
 
 /** Lists the keys of this view and all commands, from the tables that define them. */
-export function helpLines({ view }: Ui, scene: Scene): readonly Line[] {
+export function helpLines({ view, canSuspend }: Ui, scene: Scene): readonly Line[] {
   const { commands } = scene;
-  const offered = offeredBindings(scene);
+  const offered = offeredBindings(scene).filter(({ keys }) => canSuspend || !keys.includes(suspendKey));
   const section = (title: string, place: Place): Line[] => {
     const own = offered.filter(({ places }) => places.includes(place));
     return own.length === 0 ? [] : [line(title, 'strong'), ...summarise(own).map(drawBinding), blank];
