@@ -20,7 +20,7 @@ describe('synod up on a terminal', () => {
     await pty.shows('3 of 3 up');
     await pty.shows('5 Enter plays set 1 of 2');
     pty.press('5');
-    await pty.shows('plays set 1 of 2: 1 transfer, live S1 S2 S3');
+    await pty.shows('plays set 1 of 2 from file.csv: 1 transfer, live S1 S2 S3');
     pty.press('\r');
     await pty.shows('balances: S1 55, S2 100, S3 100');
     pty.press('6 S2');

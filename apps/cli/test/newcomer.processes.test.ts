@@ -46,7 +46,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   const pids = bench.servers();
   expect(pids).toHaveLength(5);
   person.press('5', '5 Enter plays set 1 of 2');
-  await person.sees(': 5', '✓ Enter plays set 1 of 2: 5 transfers, live S1 S2 S3 S4 S5');
+  await person.sees(': 5', '✓ Enter plays set 1 of 2 from file.csv: 5 transfers, live S1 S2 S3 S4 S5');
   person.press('\r', 'Enter plays set 1');
   await person.sees('── 5  ✓ done', /1-1 +S2 → S4: 150 +pending +insufficient funds/, /1-5 +S1 → S3: 75 +consensus/);
   await person.closes();
@@ -73,7 +73,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   // The others go on.
   await person.sees(`${leader} is down; the others continue.`, '5 NextIteration', '> type a command');
   person.press('5', '5 NextIteration');
-  await person.sees(`✓ Enter plays set 2 of 2: 4 transfers, live S1 S2 S3 S4 S5; ${leader} has crashed`);
+  await person.sees(`✓ Enter plays set 2 of 2 from file.csv: 4 transfers; ${leader} has crashed; live S1`);
   person.press('\r', 'Enter plays set 2');
   await person.sees('── 5  ✓ done', `Set 2: ${leader} should be live, but has crashed.`, 'on crashed servers');
   await person.closes();
@@ -97,7 +97,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   person.press('\r', 'Enter restarts');
   await person.sees(`${leader} restarted from its data and caught up: 2 blocks.`, '5 of 5 up', 'Esc closes');
   await person.closes();
-  const heights = await person.sees('5 of 5 up', 'all sets have been played', 't the last round');
+  const heights = await person.sees('5 of 5 up', 'all sets have been played', 'StartOver begins again');
   expect(heights.match(/S\d +● up +\d+ +[^\d]*\d+ +\d+ +\d+ /g)!.map((row) => row.trim().split(/\s+/).at(-1))).toEqual(
     Array(5).fill('2'),
   );

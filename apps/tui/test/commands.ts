@@ -25,6 +25,8 @@ export const rows: readonly CommandRow[] = [
   row(undefined, 'Connect', '<server>', 'link a server to all others that are connected'),
 ];
 
+export const startOverRow = row(undefined, 'StartOver', '[file]', 'start new, empty servers');
+
 export const rowsWithTokens: readonly CommandRow[] = [
   ...rows,
   row(undefined, 'Transfer', '<from> <to> <amount>', 'move money'),

@@ -23,6 +23,12 @@ export interface Setup {
 }
 
 const defaultServers = 5;
+export const defaultFile = 'test.csv';
+
+/** The transaction file to read now; undefined for the bundled example. */
+export function pathToPlay(given: string | undefined): string | undefined {
+  return given ?? (existsSync(defaultFile) ? defaultFile : undefined);
+}
 
 /**
  * Reads all input before anything is started. The transaction file is `given`, else `./test.csv`, else the bundled
@@ -32,7 +38,7 @@ const defaultServers = 5;
 export async function setUp(given: string | undefined, options: RunOptions): Promise<Setup> {
   const remembered = options.data && join(resolve(options.data), 'cluster.yaml');
   const cluster = await chooseCluster(options, remembered);
-  const source = given ?? (existsSync('test.csv') ? 'test.csv' : undefined);
+  const source = pathToPlay(given);
   const hasRun = source !== undefined && remembered && existsSync(remembered);
   const accounts = hasRun ? await storedHomesIn(cluster, dirname(remembered)) : homesIn(cluster);
   const names = { servers: cluster.servers.map(({ id }) => id), accounts };

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
@@ -52,6 +53,11 @@ export async function readTransactions(
   } catch (error) {
     throw error instanceof SynodError ? explain(error, text) : error;
   }
+}
+
+/** What a screen of 80 columns calls the file at this path. Without a path, the example is played. */
+export function nameOfFile(path = bundledExample): string {
+  return path === bundledExample ? 'the example' : escapeLine(basename(path));
 }
 
 /** What the reader assumed about the file, as lines to print. */

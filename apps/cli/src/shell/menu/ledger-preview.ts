@@ -58,11 +58,15 @@ export class LedgerPreview implements ServerPreview {
     if (!this.#player) throw noFile(this.#hasProcesses);
     this.#fileCommands.require('NextIteration');
     this.#turns.require('NextIteration');
-    const { next, begun, total } = this.#player;
+    const { next, begun, total, fileName } = this.#player;
     if (!next) return 'no sets left to play';
     const transfers = counted(next.transfers.length, 'transfer');
     const live = next.live.length > 0 ? `live ${next.live.join(' ')}` : 'no live servers';
-    return `plays set ${begun + 1} of ${total}: ${transfers}, ${live}${this.#absent(next.live)}`;
+    const set = `set ${begun + 1} of ${total}`;
+    const absent = this.#absent(next.live);
+    if (fileName === undefined) return `plays ${set}: ${transfers}, ${live}${absent}`;
+    // With the name, 80 columns may cut the end off, so the warning comes before the list of servers.
+    return `plays ${set} from ${fileName}: ${transfers}${absent === '' ? ',' : `${absent};`} ${live}`;
   }
 
   crash(server: NodeId): string {

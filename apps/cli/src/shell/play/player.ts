@@ -21,6 +21,8 @@ export interface PlayerOptions {
   readonly short: ShortPolicy;
   readonly concurrent: boolean;
   readonly observer: PlayObserver;
+  /** @internal How previews call the file. */
+  readonly fileName?: string;
 }
 
 /** Where the money is after a set, and why transfers are pending. */
@@ -56,6 +58,11 @@ export class Player {
   /** The set that `playNext` would play. */
   get next(): TransactionSet | undefined {
     return this.#file.sets[this.#next];
+  }
+
+  /** @internal */
+  get fileName(): string | undefined {
+    return this.#options.fileName;
   }
 
   /** How many sets the file has. */
