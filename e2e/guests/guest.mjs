@@ -1,7 +1,16 @@
 // A guest is Debian's user-mode-linux: a real kernel, with a page cache and file systems of its own, that runs as an
 // ordinary process. It has one disk, /dev/ubda, and no network device. Everything is mounted inside the guest.
-import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/kernel/testing';
@@ -31,8 +40,29 @@ export function unpackPrograms(root) {
   // Some packages have files in these folders, which an installed system links into /usr.
   const linked = ['bin', 'sbin', 'lib'].filter((folder) => existsSync(join(root, folder)));
   for (const folder of linked) execFileSync('cp', ['--archive', '--link', join(root, folder), programs]);
-  copyFileSync(process.execPath, join(programs, 'bin', 'node'));
+  addNode(programs);
   return programs;
+}
+
+/**
+ * Copies this Node with its shared libraries, such as libnode.so. A link to it would not do, because a guest under
+ * systemd sees only /usr of the host. The libraries get a folder of their own, so that they replace none of Debian's.
+ *
+ * @param {string} programs the folder that a guest lays over its /usr
+ */
+function addNode(programs) {
+  const folder = 'lib/host-node';
+  mkdirSync(join(programs, folder));
+  copyFileSync(process.execPath, join(programs, folder, 'node'));
+
+  // For a statically linked Node, ldd fails and lists nothing.
+  const ldd = spawnSync('ldd', [process.execPath], { encoding: 'utf8' });
+  if (ldd.error) throw ldd.error;
+  const libraries = ldd.stdout.matchAll(/^\t([^\s/]+) => (\/.+) \(0x/gm);
+  for (const [, name = '', path = ''] of libraries) copyFileSync(path, join(programs, folder, name));
+
+  const launcher = `#!/bin/sh\nLD_LIBRARY_PATH=/usr/${folder} exec /usr/${folder}/node "$@"\n`;
+  writeFileSync(join(programs, 'bin', 'node'), launcher, { mode: 0o755 });
 }
 
 export class Guest {
