@@ -443,8 +443,7 @@ const directed = [
     rule: 'entries appended but not yet durable included (1,780 of 2,500)',
     file: 'src/state/ledger-state.ts',
     find: '    this.accounts.reserve(transfer);\n    return',
-    replace: `    const { sequence } = this.#consensus.append(transfer, effects);
-    setTimeout(() => this.accounts.reserve(transfer), 5);`,
+    replace: '    setTimeout(() => this.accounts.reserve(transfer), 5);\n    return',
     killedBy: { file: deciding, test: 'check and append are one step' },
   },
   {
