@@ -325,7 +325,7 @@ const directed = [
     file: 'src/membership/admission-state.ts',
     find: 'return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);',
     replace: 'return this.isKnownTo(set.others);',
-    killedBy: { file: simulation, test: 'whole schedules on five nodes' },
+    killedBy: { file: simulation, test: 'a hundred schedules on five nodes' },
   },
   {
     name: 'a disk that waits takes the answers of the one before',
