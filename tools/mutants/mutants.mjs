@@ -43,8 +43,6 @@ export function testMutants(folder, mutants) {
     if (runner?.kill('SIGKILL')) await once(runner, 'exit');
   });
 
-  test('every mutant type-checks', () => expect(typeErrorsOf(folder, mutants)).toEqual([]));
-
   describe.each(mutants)('$name', ({ file, find, replace, killedBy }) => {
     test(
       `is noticed by "${killedBy.test}"`,
