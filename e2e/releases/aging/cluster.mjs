@@ -37,6 +37,8 @@ export class Cluster {
   disks = new Map();
   /** The words that the last check has found at every running server. @type {import('../words.mjs').Counts} */
   checked = new Map();
+  /** Every address that a server has or has had. @type {Set<string>} */
+  #givenAddresses = new Set();
   #pathCount = 0;
 
   /** @param {string} folder @param {Traits} traits */
@@ -155,12 +157,16 @@ export class Cluster {
     });
   }
 
-  /** A port is reserved only for a while, so that of a server which is down can be found free again. */
+  /**
+   * An address that no server has ever had. A port is reserved only for a while, so one that a server has left, or whose
+   * server is down, can be found free again. Only a step may decide to reuse an address, or it could not be repeated.
+   */
   async #unusedAddress() {
-    const used = [...this.peers.values(), ...this.clients.values(), ...this.outdatedAddresses];
     for (;;) {
       const [address] = await freeAddresses(1);
-      if (address !== undefined && !used.includes(address)) return address;
+      if (address === undefined || this.#givenAddresses.has(address)) continue;
+      this.#givenAddresses.add(address);
+      return address;
     }
   }
 
