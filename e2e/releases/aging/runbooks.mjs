@@ -6,8 +6,8 @@ import { repository } from '../../../tools/build/shipped.mjs';
 import { readStatus, untilServing } from './checks.mjs';
 
 /** @typedef {import('./cluster.mjs').Cluster} Cluster */
-/** @typedef {import('./dice.mjs').Dice} Dice */
-/** @typedef {(cluster: Cluster, id: string, dice: Dice) => Promise<void>} Runbook */
+/** @typedef {import('./choices.mjs').Choices} Choices */
+/** @typedef {(cluster: Cluster, id: string, choices: Choices) => Promise<void>} Runbook */
 
 /** Creates the files of a new cluster, and starts it. @param {Cluster} cluster */
 export async function bootstrap(cluster) {
@@ -38,51 +38,52 @@ export async function upgrade(cluster) {
 }
 
 /** @type {Runbook} */
-export async function replace(cluster, id, dice) {
-  await stopOrKill(cluster, [id], dice);
-  await startReplacement(cluster, id, dice);
+export async function replace(cluster, id, choices) {
+  await stopOrKill(cluster, [id], choices);
+  await startReplacement(cluster, id, choices);
 }
 
 /** @type {Runbook} */
-export async function replaceElsewhere(cluster, id, dice) {
-  await stopOrKill(cluster, [id], dice);
-  await startReplacementElsewhere(cluster, id, dice);
+export async function replaceElsewhere(cluster, id, choices) {
+  await stopOrKill(cluster, [id], choices);
+  await startReplacementElsewhere(cluster, id, choices);
 }
 
 /** The old server is only cut off, and must stop by itself when it learns of its replacement. @type {Runbook} */
-export async function replaceFrozen(cluster, id, dice) {
+export async function replaceFrozen(cluster, id, choices) {
   const { operator } = cluster;
-  const replacement = () => startReplacementElsewhere(cluster, id, dice);
+  const replacement = () => startReplacementElsewhere(cluster, id, choices);
   await operator.expectRefusal(id, () => operator.whileFrozen([id], replacement));
 }
 
 /** @type {Runbook} */
-export async function loseDisk(cluster, id, dice) {
-  await discardDisk(cluster, id, dice);
+export async function loseDisk(cluster, id, choices) {
+  await discardDisk(cluster, id, choices);
   if (cluster.system === 'store') return cluster.start([id], { flags: ['--join'] });
-  // A new register disk takes the layout from the peer that answers first. The seed chooses that peer, by delaying the others.
+  // A new register disk takes the layout from the peer that answers first. The step chooses that peer, by delaying the others.
   const peers = cluster.awake.filter((other) => other !== id);
-  const slowPeers = dice.pickSeveral(peers, peers.length - 1);
+  const firstPeer = choices.oneOf('firstPeer', peers);
+  const slowPeers = peers.filter((peer) => peer !== firstPeer);
   await cluster.operator.whileFrozen(slowPeers, () => cluster.start([id]));
 }
 
 /** The sleeper returns just as the server joins again, and so does not yet know of its removal. @type {Runbook} */
-export async function loseDiskAndWake(cluster, id, dice) {
+export async function loseDiskAndWake(cluster, id, choices) {
   const sleeper = cluster.sleeper ?? assert.fail('no server sleeps');
-  await discardDisk(cluster, id, dice);
+  await discardDisk(cluster, id, choices);
   // The other servers are delayed, or the sleeper would usually catch up before the new disk reaches it.
   const slowPeers = cluster.awake.filter((other) => other !== id);
   await cluster.operator.whileFrozen(slowPeers, async () => {
-    await wake(cluster, sleeper, dice);
+    await wake(cluster, sleeper, choices);
     await cluster.start([id], { flags: ['--join'] });
     await cluster.operator.untilLogged(id, `"peer":"${sleeper}"`);
   });
 }
 
 /** Gives a ledger or key-value server a new address. @type {Runbook} */
-export async function move(cluster, id, dice) {
-  await restartElsewhere(cluster, id, dice);
-  if (cluster.system === 'store' || cluster.replaced.has(id)) return announce(cluster, id, dice);
+export async function move(cluster, id, choices) {
+  await restartElsewhere(cluster, id, choices);
+  if (cluster.system === 'store' || cluster.replaced.has(id)) return announce(cluster, id, choices);
   for (const other of cluster.awake.filter((one) => one !== id)) {
     await cluster.operator.stop([other]);
     await cluster.start([other]);
@@ -90,33 +91,33 @@ export async function move(cluster, id, dice) {
 }
 
 /** @type {Runbook} */
-export async function moveRegisterServer(cluster, id, dice) {
-  await restartElsewhere(cluster, id, dice);
-  await apply(cluster, throughPeerOf(cluster, id, dice));
+export async function moveRegisterServer(cluster, id, choices) {
+  await restartElsewhere(cluster, id, choices);
+  await apply(cluster, throughPeerOf(cluster, id, choices));
   await repair(cluster);
 }
 
 /** @type {Runbook} */
-export async function add(cluster, id, dice) {
-  await prepareNewMember(cluster, id, dice);
+export async function add(cluster, id, choices) {
+  await prepareNewMember(cluster, id, choices);
   await cluster.start([id], { flags: ['--join'] });
 }
 
 /** @type {Runbook} */
-export async function addRegisterServer(cluster, id, dice) {
-  await prepareNewMember(cluster, id, dice);
-  const connection = throughPeerOf(cluster, id, dice);
+export async function addRegisterServer(cluster, id, choices) {
+  await prepareNewMember(cluster, id, choices);
+  const connection = throughPeerOf(cluster, id, choices);
   await apply(cluster, `${connection} --dry-run`);
   await cluster.start([id]);
   await apply(cluster, connection);
 }
 
 /** Removes a key-value server that is dead, or one that runs and must then stop by itself. @type {Runbook} */
-export async function remove(cluster, id, dice) {
+export async function remove(cluster, id, choices) {
   const { operator } = cluster;
-  const command = `synod cluster remove ${id} ${throughPeerOf(cluster, id, dice)}`;
-  if (dice.chance(0.5)) {
-    await stopOrKill(cluster, [id], dice);
+  const command = `synod cluster remove ${id} ${throughPeerOf(cluster, id, choices)}`;
+  if (choices.whether('isDead')) {
+    await stopOrKill(cluster, [id], choices);
     await operator.run(command);
   } else {
     await operator.expectRefusal(id, () => operator.run(command));
@@ -126,43 +127,47 @@ export async function remove(cluster, id, dice) {
 }
 
 /** Removes a register server that is dead or runs. Other members take its places in the layout. @type {Runbook} */
-export async function removeRegisterServer(cluster, id, dice) {
-  if (dice.chance(0.5)) await stopOrKill(cluster, [id], dice);
+export async function removeRegisterServer(cluster, id, choices) {
+  if (choices.whether('isDead')) await stopOrKill(cluster, [id], choices);
   cluster.members = cluster.members.filter((other) => other !== id);
-  for (const set of Object.values(cluster.layout)) {
-    if (set.includes(id)) set[set.indexOf(id)] = dice.pick(cluster.members.filter((other) => !set.includes(other)));
+  for (const [name, set] of Object.entries(cluster.layout)) {
+    if (!set.includes(id)) continue;
+    const outsiders = cluster.members.filter((other) => !set.includes(other));
+    set[set.indexOf(id)] = choices.oneOf(`${name}Successor`, outsiders);
   }
   cluster.writeConfig();
-  await apply(cluster, throughPeerOf(cluster, id, dice));
+  await apply(cluster, throughPeerOf(cluster, id, choices));
   await cluster.operator.stop([id]);
 }
 
-/** Draws new replica sets and writers, and applies them through the server. @type {Runbook} */
-export async function changeLayout(cluster, id, dice) {
-  cluster.layout = { shared: dice.pickSeveral(cluster.members, 3), single: dice.pickSeveral(cluster.members, 3) };
+/** Chooses new replica sets and writers, and applies them through the server. @type {Runbook} */
+export async function changeLayout(cluster, id, choices) {
+  const shared = choices.severalOf('shared', cluster.members, 3);
+  const single = choices.severalOf('single', cluster.members, 3);
+  cluster.layout = { shared, single };
   cluster.writeConfig();
   await apply(cluster, through(cluster, id));
 }
 
 /** @type {Runbook} */
-export async function restart(cluster, id, dice) {
-  await stopOrKill(cluster, [id], dice);
+export async function restart(cluster, id, choices) {
+  await stopOrKill(cluster, [id], choices);
   await cluster.start([id]);
   await repair(cluster);
 }
 
 /** @type {Runbook} */
-export async function restartAll(cluster, _id, dice) {
-  await stopOrKill(cluster, cluster.awake, dice);
+export async function restartAll(cluster, _id, choices) {
+  await stopOrKill(cluster, cluster.awake, choices);
   await cluster.start(cluster.awake);
 }
 
 /** Stops a server, which then misses the following steps. @type {Runbook} */
-export async function sleep(cluster, id, dice) {
+export async function sleep(cluster, id, choices) {
   cluster.writeConfig('outdated');
   cluster.outdatedAddresses = cluster.members.map((member) => cluster.addressOf(member));
   cluster.sleeper = id;
-  await stopOrKill(cluster, [id], dice);
+  await stopOrKill(cluster, [id], choices);
 }
 
 /** @type {Runbook} */
@@ -192,11 +197,11 @@ export async function restore(cluster, id) {
 }
 
 /** At most half of the disks survive, among them the server's. @type {Runbook} */
-export async function recover(cluster, id, dice) {
+export async function recover(cluster, id, choices) {
   const { operator } = cluster;
   const others = cluster.awake.filter((other) => other !== id);
-  const hasSecondSurvivor = cluster.members.length >= 4 && dice.chance(0.5);
-  const survivors = hasSecondSurvivor ? [id, dice.pick(others)] : [id];
+  const hasSecondSurvivor = cluster.members.length >= 4 && choices.whether('hasSecondSurvivor');
+  const survivors = hasSecondSurvivor ? [id, choices.oneOf('secondSurvivor', others)] : [id];
   const sources = survivors.map((survivor) => cluster.diskOf(survivor));
   // Each survivor's log has the words of the last check. A register server lacks keys, which a backup supplies.
   if (cluster.system === 'registers') sources.push((await backUp(cluster, id)).file);
@@ -223,9 +228,9 @@ export async function causeSnapshot(cluster, id) {
   }
 }
 
-/** @param {Cluster} cluster @param {string[]} ids @param {Dice} dice */
-function stopOrKill(cluster, ids, dice) {
-  return cluster.operator.stop(ids, dice.chance(0.5) ? 'SIGTERM' : 'SIGKILL');
+/** @param {Cluster} cluster @param {string[]} ids @param {Choices} choices */
+function stopOrKill(cluster, ids, choices) {
+  return cluster.operator.stop(ids, choices.whether('kills') ? 'SIGKILL' : 'SIGTERM');
 }
 
 /** @param {Cluster} cluster @param {string} id */
@@ -233,59 +238,60 @@ function through(cluster, id) {
   return `--connect ${cluster.addressOf(id)}`;
 }
 
-/** @param {Cluster} cluster @param {string} id @param {Dice} dice */
-function throughPeerOf(cluster, id, dice) {
-  return through(cluster, dice.pick(cluster.awake.filter((other) => other !== id)));
+/** @param {Cluster} cluster @param {string} id @param {Choices} choices */
+function throughPeerOf(cluster, id, choices) {
+  const peers = cluster.awake.filter((other) => other !== id);
+  return through(cluster, choices.oneOf('through', peers));
 }
 
 /** A key-value server must be removed before it can join on an empty disk. @type {Runbook} */
-async function discardDisk(cluster, id, dice) {
+async function discardDisk(cluster, id, choices) {
   await cluster.operator.stop([id], 'SIGKILL');
   cluster.giveEmptyDisk(id);
   if (cluster.system !== 'store') return;
   // With `--replacement` still set, the empty disk would wait for `synod cluster replace`.
   cluster.operator.forgetFlags(id);
-  await cluster.operator.run(`synod cluster remove ${id} ${throughPeerOf(cluster, id, dice)}`);
+  await cluster.operator.run(`synod cluster remove ${id} ${throughPeerOf(cluster, id, choices)}`);
 }
 
 /** Tells the cluster of a server's new disk or address. @type {Runbook} */
-async function announce(cluster, id, dice) {
-  const connection = throughPeerOf(cluster, id, dice);
+async function announce(cluster, id, choices) {
+  const connection = throughPeerOf(cluster, id, choices);
   await cluster.operator.run(`synod cluster replace ${id} ${cluster.addressOf(id)} ${connection}`);
 }
 
 /** @type {Runbook} */
-async function startReplacement(cluster, id, dice) {
+async function startReplacement(cluster, id, choices) {
   cluster.giveEmptyDisk(id);
   cluster.replaced.add(id);
   await cluster.start([id], { flags: ['--replacement'] });
-  await announce(cluster, id, dice);
+  await announce(cluster, id, choices);
 }
 
 /** The new server starts with the old file, which gets the new address only afterwards. @type {Runbook} */
-async function startReplacementElsewhere(cluster, id, dice) {
+async function startReplacementElsewhere(cluster, id, choices) {
   await cluster.giveNewAddress(id);
   cluster.listening.add(id);
-  await startReplacement(cluster, id, dice);
+  await startReplacement(cluster, id, choices);
   cluster.writeConfig();
 }
 
 /** @type {Runbook} */
-async function restartElsewhere(cluster, id, dice) {
-  await stopOrKill(cluster, [id], dice);
+async function restartElsewhere(cluster, id, choices) {
+  await stopOrKill(cluster, [id], choices);
   await cluster.giveNewAddress(id);
   cluster.writeConfig();
   await cluster.start([id]);
 }
 
 /** A server that was a member before returns without its former flags, and perhaps at its former address. @type {Runbook} */
-async function prepareNewMember(cluster, id, dice) {
+async function prepareNewMember(cluster, id, choices) {
   const { operator } = cluster;
   if (operator.usesTls && !cluster.hasCertificate(id)) await operator.run(`synod certs --out certs ${id}`);
   operator.forgetFlags(id);
   cluster.listening.delete(id);
   cluster.giveEmptyDisk(id);
-  if (dice.chance(0.5)) await cluster.giveNewAddress(id);
+  if (choices.whether('getsNewAddress')) await cluster.giveNewAddress(id);
   cluster.members = [...cluster.members, id];
   cluster.writeConfig();
 }

@@ -1,4 +1,5 @@
 // The steps of an aging cluster: when the manual allows each, and which of its sections the step follows.
+import { repository } from '../../../tools/build/shipped.mjs';
 import * as runbooks from './runbooks.mjs';
 
 /** @typedef {import('./cluster.mjs').Cluster} Cluster */
@@ -21,6 +22,8 @@ const isOutside = (cluster, id) => !cluster.members.includes(id);
 const isSurplus = (cluster, id) => cluster.members.length > 3 && cluster.canSpare(id);
 /** @type {Kind['isAllowed']} */
 const isAsleep = (cluster, id) => id === cluster.sleeper;
+/** @type {Kind['isAllowed']} */
+const isOnRelease = (cluster) => cluster.operator.installed !== repository;
 
 /** An outdated file must list a peer that still runs. @type {Kind['isAllowed']} */
 function canUseOutdatedFile(cluster, id) {
@@ -37,7 +40,7 @@ function canStartOnEmptyDisk(cluster, id) {
 /** @type {Record<string, Kind>} */
 export const kinds = {
   // The upgrade is never drawn. It is the first step of a cluster that begins on the last release.
-  upgrade: { follows: ['upgrading', 'Rolling upgrade'], weight: 0, isAllowed: isSpare, runbook: runbooks.upgrade },
+  upgrade: { follows: ['upgrading', 'Rolling upgrade'], weight: 0, isAllowed: isOnRelease, runbook: runbooks.upgrade },
   replace: { follows: ['replacing', 'Replacing a server'], weight: 5, isAllowed: isSpare, runbook: runbooks.replace },
   replaceElsewhere: {
     follows: ['replacing', 'Replacing a server'],
