@@ -77,6 +77,11 @@ export class Cluster {
     return this.system === 'registers' && this.layout.single[0] === this.sleeper ? ['single'] : [];
   }
 
+  /** The register servers that hold the words of a lane. @param {string} lane */
+  replicasOf(lane) {
+    return lane === 'shared' || lane === 'single' ? this.layout[lane] : this.members;
+  }
+
   /** Whether a server runs, and every replica set keeps a majority without it. @param {string} id */
   canSpare(id) {
     const sets = this.system === 'registers' ? [this.members, ...Object.values(this.layout)] : [this.members];
