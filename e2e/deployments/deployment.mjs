@@ -87,9 +87,12 @@ export class Deployment {
     await this.stop(blue);
   }
 
-  /** The running instances by their role, as the oldest one knows it. */
+  /** The running instances by their role, after all changes of membership that are committed now. */
   async roles() {
     const oldest = this.running[0] ?? assert.fail('no instance is running');
+    // A status is a local view, and an instance may still lack the blocks that have let another one become ready. It
+    // could then name a voter at a former address. A linearizable read makes the instance catch up first.
+    await oldest.notes();
     const connection = new ReplicaConnection(oldest.place.address, { useProxy: false });
     const { members } = await connection.status({ timeoutMs: 10_000 }).finally(() => connection.close());
     const addresses = members.filter(({ role }) => role === 'voter').map(({ address }) => address);
