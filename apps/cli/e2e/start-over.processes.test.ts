@@ -70,7 +70,7 @@ test('StartOver is refused, with the reason, on --data and on an attached cluste
   await attached.shows('3 of 3 up');
   await bench.write('test.csv', paying('135'));
   for (const [pty, reason] of [
-    [owner, '--data, which is never erased'],
+    [owner, '--data is never erased'],
     [attached, 'started elsewhere, so their data stays'],
   ] as const) {
     await pty.shows('test.csv has changed since the start. To play it, quit and start again.');
