@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { buildRelease } from '../build.mjs';
-import { releases } from '../releases.mjs';
+import { newestRelease } from '../releases.mjs';
 import { Checks } from './checks.mjs';
 import { DrawnChoices, StoredChoices } from './choices.mjs';
 import { Cluster } from './cluster.mjs';
@@ -85,7 +85,7 @@ export async function replay({ title, start, steps }) {
  */
 async function run(start, takeSteps, howToRepeat) {
   const { beginsOnRelease } = start;
-  const release = beginsOnRelease ? buildRelease(releases.at(-1) ?? assert.fail('no release')) : undefined;
+  const release = beginsOnRelease ? buildRelease(newestRelease) : undefined;
   const cluster = new Cluster(mkdtempSync(join(tmpdir(), `synod-aging-${start.system}-`)), start);
   if (release) cluster.operator.installed = release;
   const checks = new Checks(cluster);

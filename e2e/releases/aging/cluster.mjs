@@ -33,6 +33,8 @@ export class Cluster {
   peers = new Map();
   /** @type {Map<string, string>} */
   clients = new Map();
+  /** The last peer address that each server has left, unless it is in use again. @type {Map<string, string>} */
+  leftAddresses = new Map();
   /** The data directory of each server. @type {Map<string, string>} */
   disks = new Map();
   /** The words that the last check has found at every running server. @type {import('../words.mjs').Counts} */
@@ -111,9 +113,14 @@ export class Cluster {
     this.disks.set(id, this.newPath(id));
   }
 
-  /** @param {string} id */
-  async giveNewAddress(id) {
-    this.peers.set(id, await this.#unusedAddress());
+  /** @param {string} id @param {string} [formerOwner] a server whose left address it gets, instead of an unused one */
+  async giveNewAddress(id, formerOwner) {
+    const address =
+      formerOwner === undefined ? await this.#unusedAddress() : addressIn(this.leftAddresses, formerOwner);
+    if (formerOwner !== undefined) this.leftAddresses.delete(formerOwner);
+    const left = this.peers.get(id);
+    if (left !== undefined) this.leftAddresses.set(id, left);
+    this.peers.set(id, address);
   }
 
   /** @param {string} id */

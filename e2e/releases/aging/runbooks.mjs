@@ -268,9 +268,16 @@ async function startReplacement(cluster, id, choices) {
   await announce(cluster, id, choices);
 }
 
+/** Gives a server an unused address, or one that it or another has left, as of a spare machine. @type {Runbook} */
+async function chooseAddress(cluster, id, choices) {
+  const formerOwners = [...cluster.leftAddresses.keys()];
+  const reuses = formerOwners.length > 0 && choices.whether('reusesAddress');
+  await cluster.giveNewAddress(id, reuses ? choices.oneOf('formerOwner', formerOwners) : undefined);
+}
+
 /** The new server starts with the old file, which gets the new address only afterwards. @type {Runbook} */
 async function startReplacementElsewhere(cluster, id, choices) {
-  await cluster.giveNewAddress(id);
+  await chooseAddress(cluster, id, choices);
   cluster.listening.add(id);
   await startReplacement(cluster, id, choices);
   cluster.writeConfig();
@@ -279,7 +286,7 @@ async function startReplacementElsewhere(cluster, id, choices) {
 /** @type {Runbook} */
 async function restartElsewhere(cluster, id, choices) {
   await stopOrKill(cluster, [id], choices);
-  await cluster.giveNewAddress(id);
+  await chooseAddress(cluster, id, choices);
   cluster.writeConfig();
   await cluster.start([id]);
 }
@@ -291,7 +298,7 @@ async function prepareNewMember(cluster, id, choices) {
   operator.forgetFlags(id);
   cluster.listening.delete(id);
   cluster.giveEmptyDisk(id);
-  if (choices.whether('getsNewAddress')) await cluster.giveNewAddress(id);
+  if (choices.whether('getsNewAddress')) await chooseAddress(cluster, id, choices);
   cluster.members = [...cluster.members, id];
   cluster.writeConfig();
 }
