@@ -85,6 +85,23 @@ describe.each([
   });
 });
 
+test('a worker of 0.14.0 takes a run with a permanent error for a failed one, and ignores the option itself', async () => {
+  const today = await workerOf(repository);
+  const old = await workerOf(buildRelease('d2890315'));
+  const fail = () => Promise.reject(new Error('no such address'));
+  const options = { ttl: 600, pauseMs: 0, isPermanentError: () => true };
+  await expect(today.defineJob(today.kv, 'mail', fail, options).run('first')).rejects.toThrow('no such address');
+  await today.kv.close();
+
+  const job = old.defineJob(old.kv, 'mail', fail, options);
+  await expect(job.run('first')).rejects.toMatchObject({ code: 'refused' });
+  await expect(job.run('second')).rejects.toThrow('no such address');
+  expect(await job.runs()).toMatchObject([
+    { id: 'second', state: 'failed', attempts: { length: 3 } },
+    { id: 'first', state: 'failed', attempts: { length: 1 } },
+  ]);
+});
+
 describe('after a rollback, 0.8.0 continues a schedule of today', () => {
   const key = 'run-once/schedule/invoices';
   const everySecond = '* * * * * *';

@@ -25,7 +25,9 @@ export const releaseOfLinkVersion = { 6: 'd69f717', 7: 'df7de959', 8: 'a0db18cf'
 /** The releases from which a rolling upgrade is tested. */
 export const rolledReleases = [...new Set([...Object.values(releaseOfLinkVersion), newestRelease])];
 
-/** The releases whose own code runs beside today's. Tests name the six commits for features that those lack. */
+/** The releases whose own code runs beside today's. Tests name these commits for features that those lack. */
 export const builtReleases = releases.filter((release) =>
-  [...rolledReleases, '732965d9', '87e3de1f', 'c9be9e24', 'ebca1b4b', '633e6b2b', 'bf7976a1'].includes(release),
+  [...rolledReleases, '732965d9', '87e3de1f', 'c9be9e24', 'ebca1b4b', '633e6b2b', 'bf7976a1', 'd2890315'].includes(
+    release,
+  ),
 );

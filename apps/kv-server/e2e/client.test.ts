@@ -197,6 +197,19 @@ for (const { name, start, isAvailable } of places) {
       expect(await kv.timeToLive((await kv.get('run-once/ended/ticks/a'))!.lease!)).toMatchObject({ ttl: 3_600 });
     });
 
+    test('gives up a run after a permanent error', async () => {
+      const logger = { debug() {}, info() {}, warn() {}, error() {} };
+      await using worker = await openKv({ endpoints: place.endpoints, logger });
+      const hopeless = new Error('no such address');
+      const job = defineJob(worker, 'hopeless', () => Promise.reject(hopeless), {
+        ...long,
+        keep: Infinity,
+        isPermanentError: (error) => error === hopeless,
+      });
+      await expect(job.run('first')).rejects.toBe(hopeless);
+      expect(await job.runs()).toMatchObject([{ state: 'failed', attempts: { length: 1 } }]);
+    });
+
     test('catches up one missed tick of a schedule, and runs each later one once on two workers', async () => {
       const warnings: string[] = [];
       const logger = { debug() {}, info() {}, warn: (message: string) => void warnings.push(message), error() {} };

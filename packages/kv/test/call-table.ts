@@ -61,7 +61,20 @@ export function triedKv(kv: library.FullKv, jobs: Jobs, lease: bigint, name: str
     runOnce: [jobs.runOnce, { kv, name, task, options: { ...options, ttl, keep: 600, attempts: 1 } }],
     defineJob: [
       (kv, job, task, options) => jobs.defineJob(kv, job, task, options).run(name),
-      { kv, name, task, options: { ttl, keep: 600, attempts: 1, pauseMs: 1, limitMs: 5_000, overlap: 'wait' } },
+      {
+        kv,
+        name,
+        task,
+        options: {
+          ttl,
+          keep: 600,
+          attempts: 1,
+          pauseMs: 1,
+          limitMs: 5_000,
+          overlap: 'wait',
+          isPermanentError: () => false,
+        },
+      },
     ],
     run: [(id, options) => jobs.defineJob(kv, name, task).run(id, options), { id: 'tick', options }],
     listRuns: [jobs.listRuns, { kv, name, options: { ...options, limit: 1 } }],

@@ -17,11 +17,11 @@ export const jobDefinitions = {
 export type JobName = keyof typeof jobDefinitions;
 
 /**
- * The behaviour of the task in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer
- * than the TTL. `locks` does the last part of its work under a lock of its own, and goes on without it if that is
- * refused.
+ * The behaviour of the task in one attempt. `isPermanentError` holds for the error of `is hopeless`. `is slow` exceeds
+ * `limitMs`, and then throws such an error too, unless it is blind. `blocks` stalls its process for longer than the
+ * TTL. `locks` does the last part of its work under a lock of its own, and goes on without it if that is refused.
  */
-export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks' | 'locks';
+export type Behaviour = 'returns' | 'throws' | 'is hopeless' | 'crashes' | 'is slow' | 'blocks' | 'locks';
 
 /** How the task of one run behaves. */
 export interface RunPlan {
@@ -40,7 +40,7 @@ export interface RunPlan {
 }
 
 const troubles = ['cut', 'delay', 'repeat', 'stall', 'reset', 'crash', 'close', 'close'] as const;
-const behaviours: readonly Behaviour[] = ['throws', 'throws', 'crashes', 'is slow', 'blocks', 'locks', 'locks'];
+const behaviours: readonly Behaviour[] = ['throws', 'is hopeless', 'crashes', 'is slow', 'blocks', 'locks', 'locks'];
 
 export type JobOperation = { readonly worker: number } & (
   | ({ readonly type: 'job-run' } & RunPlan)

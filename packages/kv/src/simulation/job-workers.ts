@@ -15,7 +15,20 @@ import type { Client, Workload } from './workload.js';
 
 /** A process that has died in a task, or has stopped after one, is replaced after this time. */
 const restartMs = 500;
-const plannedFailure = new Error('the task has failed');
+
+/** The error of a task that is planned to throw. */
+class PlannedFailure extends Error {
+  readonly start: Start;
+  readonly context: JobContext;
+  readonly isPermanent: boolean;
+
+  constructor(start: Start, context: JobContext, isPermanent: boolean) {
+    super('the task has failed');
+    this.start = start;
+    this.context = context;
+    this.isPermanent = isPermanent;
+  }
+}
 
 /** One process that defines the jobs. */
 interface Worker extends Client {
@@ -114,12 +127,20 @@ export class JobWorkers {
     const signal = index === stoppableWorker ? stop.signal : undefined;
     const worker: Worker = { ...client, index, name, jobs, stop, calls: [], ...state };
     const definer = new ClientJobs(client.kv, partsOf(client.kv), name);
+    const isPermanentError = (error: unknown): boolean => this.#judge(error) as boolean;
     for (const [job, options] of Object.entries(jobDefinitions) as [JobName, (typeof jobDefinitions)[JobName]][]) {
       const task = (context: JobContext): Promise<number> => this.#task(worker, job, context);
-      jobs.set(job, definer.defineJob(job, task, { ...options, signal }));
+      jobs.set(job, definer.defineJob(job, task, { ...options, isPermanentError, signal }));
     }
     this.#current[index] = worker;
     this.#all.set(name, worker);
+  }
+
+  /** The jobs' `isPermanentError`. For an ordinary planned failure it returns a truthy value that must not count. */
+  #judge(error: unknown): unknown {
+    if (!(error instanceof PlannedFailure)) return false;
+    this.#workload.check(() => this.#checks.judged(error.start, error.context, error.isPermanent));
+    return error.isPermanent ? true : 'perhaps';
   }
 
   #crash(worker: Worker, downMs: number): void {
@@ -219,7 +240,10 @@ export class JobWorkers {
     if (plan.isBlind) await sleep(process, ms);
     else await sleepUnless(process, ms, context.signal);
     if (behaviour === 'locks') start.hasLeftOutWork = await this.#isLockRefused(worker);
-    if (behaviour === 'throws') throw plannedFailure;
+    if (behaviour === 'throws') throw new PlannedFailure(start, context, false);
+    // A library may answer an abort with an error of its own, which looks permanent.
+    const isAborted = behaviour === 'is slow' && !plan.isBlind && context.signal.aborted;
+    if (behaviour === 'is hopeless' || isAborted) throw new PlannedFailure(start, context, true);
     if (behaviour !== 'crashes') return;
     this.#crash(worker, restartMs);
     await new Promise(() => {});

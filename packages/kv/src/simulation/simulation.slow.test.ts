@@ -133,6 +133,14 @@ test('a worker with a backlog and a slow link signals its task before another wo
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
+test('only a permanent error ends a run early: no doubtful verdict does, and no error after the signal', async () => {
+  const plan = kvSystem.plan(3, { forMs: 5_000 });
+  const run = { at: 2_000, type: 'job-run', worker: 0, job: 'ticks', holdMs: 0, isBlind: false };
+  const operations = ['is hopeless', 'throws', 'is slow'].map((name) => ({ ...run, run: name, behaviours: [name] }));
+  const { violation } = await Tape.of(kvSystem, { ...plan, network: {}, disk: {}, faults: [], operations });
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 test('(large) two workers that pass a pause together drop the ticks before it once', async () => {
   const plan = kvSystem.plan(20);
   const { violation } = await Tape.of(kvSystem, { ...plan, operations: plan.operations.filter(isOfSchedule) });
