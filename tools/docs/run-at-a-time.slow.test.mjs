@@ -12,13 +12,20 @@ import { linkClone } from './link-clone.mjs';
 
 const page = readFileSync(new URL('../../docs/guides/run-at-a-time.md', import.meta.url), 'utf8');
 const [, recipe] = /```js\n(.*?)```/s.exec(page);
-/** The recipe, with a sweep every second, and locks that a killed worker loses soon. */
-const quickRecipe = recipe
-  .replace("'* * * * *'", "'* * * * * *'")
-  .replace('{ limitMs:', '{ ttl: 2, pauseMs: 50, attempts: 6, limitMs:')
-  .replace('{ overlap:', '{ ttl: 2, overlap:');
+/** The recipe, with a sweep every second, pauses of a hundredth, and locks that a killed worker loses soon. */
+const quickRecipe = [
+  ["'* * * * *'", "'* * * * * *'"],
+  ['{ attempts: 10,', '{ ttl: 2, pauseMs: 10, attempts: 10,'],
+  ['{ overlap:', '{ ttl: 2, overlap:'],
+].reduce((code, [text, replacement]) => {
+  if (code.split(text).length !== 2) throw new Error(`the recipe must have ${text} exactly once`);
+  return code.replace(text, replacement);
+}, recipe);
 
-/** Notes each start of the task. The run `failing` always throws, and `slow` lasts until the key `release` exists. */
+/**
+ * Notes each start of the task. The run `failing` always throws, `hopeless` throws a permanent error, and `slow` lasts
+ * until the key `release` exists. The mail server is away for as many starts as the key `outage` says.
+ */
 const workerProgram = `
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,11 +33,15 @@ import { openKv } from 'synod/kv';
 import { startReminders } from './reminders.mjs';
 
 const kv = await openKv({ dataDirectory: 'data', shared: true });
-startReminders(kv, async ({ id, signal }) => {
+class UnknownAddress extends Error {}
+async function send({ id, signal }) {
   appendFileSync('starts', JSON.stringify({ id, at: Date.now(), pid: process.pid }) + '\\n');
-  if (id.endsWith('/failing')) throw new Error('no such address');
+  if (id.endsWith('/failing')) throw new Error('the mailbox is full');
+  if (id.endsWith('/hopeless')) throw new UnknownAddress('no such address');
+  if ((await kv.increment('outage', -1)) >= 0) throw new Error('connect ECONNREFUSED');
   while (id.endsWith('/slow') && !(await kv.get('release'))) await sleep(50, undefined, { signal });
-});
+}
+startReminders(kv, send, (error) => error instanceof UnknownAddress);
 process.send('ready');
 `;
 const patience = { timeoutMs: 90_000 };
@@ -79,6 +90,13 @@ function starts() {
   return lines.map((line) => JSON.parse(line));
 }
 
+/** The page's own code, with these values in place of its imports and of globals. */
+function loadRecipe(stubs) {
+  const code = recipe.replace(/^import .*/m, '').replaceAll('export ', '');
+  const load = compileFunction(`${code} return { keyOf, startReminders };`, Object.keys(stubs));
+  return load(...Object.values(stubs));
+}
+
 const dueKeys = async () => (await kv.list('due/')).map(({ key }) => key);
 const statesOfRuns = async () =>
   Object.fromEntries((await listRuns(kv, 'reminders')).map(({ id, state }) => [id, state]));
@@ -114,6 +132,27 @@ test('every planned run ends and none starts early, beside kills, a slow run and
   expect(starts()).toHaveLength(startsBefore);
 }, 300_000);
 
+test('a reminder outlasts an outage of nine attempts, and a hopeless one gets a single attempt', async () => {
+  await kv.put('outage', '9');
+  const keys = [];
+  for (const [i, id] of ['hopeless', 'first', 'second'].entries()) keys.push(await plan(Date.UTC(2020, 0) + i, id));
+  await startWorker();
+  await until(async () => (await statesOfRuns())[keys[2]] === 'done', 'the last reminder is sent', patience);
+  const runs = (await listRuns(kv, 'reminders')).toReversed();
+  expect(runs.map(({ state, attempts }) => [state, attempts.length])).toEqual([
+    ['failed', 1],
+    ['done', 10],
+    ['done', 1],
+  ]);
+});
+
+test('a date beyond the year 9999 is refused when its key is made', () => {
+  const { keyOf } = loadRecipe({});
+  expect(keyOf(new Date('9999-12-31T23:59:59.999Z'), 'a')).toBe('due/9999-12-31T23:59:59.999Z/a');
+  const millisecondsAsSeconds = new Date(Date.UTC(2027, 0) * 1000);
+  expect(() => keyOf(millisecondsAsSeconds, 'a')).toThrow('beyond the year 9999');
+});
+
 test('a key stays while its run cannot be queued, and one that is deleted before its time starts no run', async () => {
   const asked = [];
   let sweep;
@@ -133,9 +172,7 @@ test('a key stays while its run cannot be queued, and one that is deleted before
       }
     },
   };
-  const code = recipe.replace(/^import .*/m, '').replaceAll('export ', '');
-  const load = compileFunction(`${code} return { keyOf, startReminders };`, Object.keys(stubs));
-  const reminders = load(...Object.values(stubs));
+  const reminders = loadRecipe(stubs);
   reminders.startReminders(kv);
   const keys = ['unstored', 'due', 'cancelled', 'later'].map((id, i) => reminders.keyOf(new Date(now + i - 1), id));
   for (const key of keys) await kv.put(key, '');
