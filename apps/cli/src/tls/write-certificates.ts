@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { checkCluster, quote } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
+import { counted } from '@synod/kernel/internal/narrator';
 import { followLinks, replaceFile } from '../files/output-file.js';
 import { makeDirectory, remove, undoOnFailure } from '../files/undo.js';
 import { Authority, newCa, newKey, readIssued, type Subject } from './authority.js';
@@ -87,6 +88,12 @@ export async function writeCertificates({
     if (oldKey === undefined) files.push({ path: keyPath, text: key, kind: 'key' });
     files.push({ path, text: pem, kind: old === undefined ? 'public' : 'renewal' });
     lines.push(`${path}: ${role} ${subject.name}, valid until ${notAfter.toISOString().slice(0, 10)}`);
+    // A certificate never outlasts its CA. A new CA is only seconds short of the longest certificate.
+    const isShortened = notAfter.getTime() < Date.now() + days * 86_400_000 - 60_000;
+    if (isShortened)
+      lines.push(
+        `${path}: gets less than the ${counted(days, 'day')} asked for, because the CA expires then; replace the CA`,
+      );
     if (inherited.length > 0)
       lines.push(`${path}: keeps ${inherited.join(', ')} from its certificate in ${predecessor}`);
   }

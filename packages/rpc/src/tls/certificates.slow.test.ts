@@ -205,6 +205,8 @@ describe('files that OpenSSL refuses', () => {
     ['an expired intermediate', issue(S1, authority(expired, ec(), root)), 'an issuer whose certificate is expired'],
     ['an expired root', issue(S1, authority(expired)), 'an issuer whose certificate is expired'],
     ['a root of the future', issue(S1, authority(future)), 'is not valid before 2049-01-01'],
+    ['a certificate of the future', issue({ ...S1, ...future }), "this host's clock is probably behind"],
+    ['an expired certificate', issue({ ...S1, ...expired }), 'Z; issue a new one'],
     ['a curve that TLS 1.3 lacks', issue(S1, root, ec('secp224r1')), 'a TLS handshake with it fails'],
   ])('stop a start, and leave the previous ones in use: %s', async (_, files, reason) => {
     await expect(serve(files)).rejects.toMatchObject({ code: 'config', message: expect.stringContaining(reason) });
@@ -223,6 +225,33 @@ describe('files that OpenSSL refuses', () => {
     const former = authority();
     const server = await serve({ ...issue(S1), ca: `#${former.ca}${root.ca}` });
     expect(await server.call({ ...issue(ops, former), ca: root.ca })).toContain('is not signed by a CA');
+  });
+});
+
+describe('an intermediate that was renewed with the same key', () => {
+  const keys = ec();
+  const copyUntil = (notAfter: number) =>
+    authority({ subject: { CN: 'issuing' }, notBefore: Date.now() - 400 * day, notAfter }, keys, root);
+  const issuedBy = (copy: Issuer) => issue(S1, { ...copy, subject: { CN: 'issuing' } });
+  const old = copyUntil(Date.now() + 2 * day);
+  const dead = copyUntil(Date.now() - day);
+  const renewed = copyUntil(Date.now() + 365 * day);
+  const alarmsOf = async (files: ServerCertificates) => {
+    const server = await serve(files);
+    expect(await server.call(issue(ops))).toBe('ops');
+    const log = [...server.log, ...(await server.reload(files))];
+    return log.filter((line) => line.startsWith('tls-expir'));
+  };
+
+  test('is announced to expire if `ca` has only its old copy, which OpenSSL prefers to that in `cert`', async () => {
+    const alarms = await alarmsOf({ ...issuedBy(renewed), ca: root.ca + old.chain });
+    expect(alarms).toEqual([expect.stringMatching(/^tls-expiring: .*"issuing"/)]);
+    await expect(serve({ ...issuedBy(renewed), ca: root.ca + dead.chain })).rejects.toThrow('"issuing" expired');
+  });
+
+  test('raises no alarm for an expired or unused copy beside the renewed one in `ca`', async () => {
+    expect(await alarmsOf({ ...issuedBy(renewed), ca: root.ca + dead.chain + renewed.chain })).toEqual([]);
+    expect(await alarmsOf({ ...issuedBy(old), ca: root.ca + renewed.chain })).toEqual([]);
   });
 });
 

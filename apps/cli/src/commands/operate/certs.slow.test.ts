@@ -1,7 +1,7 @@
 import { generateKeyPairSync, webcrypto, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { freeAddresses } from '@synod/cluster';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
@@ -10,6 +10,7 @@ import { loadRegisterConfig } from '@synod/tokens';
 import { RegisterConnection } from '@synod/transport/client';
 import { temporaryDirectory } from '../../../../../packages/kernel/test/temporary-directory.js';
 import { runMain } from '../../../test/run-main.js';
+import { newCa, newKey } from '../../tls/authority.js';
 
 const folder = temporaryDirectory();
 const at = (...parts: string[]) => join(folder, ...parts);
@@ -47,6 +48,21 @@ describe('synod certs', () => {
     const [old, renewed] = [new X509Certificate(before.cert), parsed('b', 'S1.pem')];
     expect(renewed.subjectAltName).toBe(old.subjectAltName);
     expect(Date.parse(renewed.validTo)).toBeGreaterThan(Date.parse(old.validTo));
+  });
+
+  test("says why a renewal near the CA's end gets fewer days, and says nothing of it otherwise", async () => {
+    expect((await certs('ending', 'S1', '--days', '3650')).stdout).not.toContain('CA expires');
+
+    const key = newKey();
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() - 3630 * 86_400_000);
+    const withTwentyDaysLeft = await newCa(key).finally(() => clock.mockRestore());
+    writeFileSync(at('ending', 'ca.pem'), withTwentyDaysLeft);
+    writeFileSync(at('ending', 'ca.key'), key);
+    expect((await certs('ending', '--renew', 'S1', '--days', '19')).stdout).not.toContain('CA expires');
+    const { code, stdout } = await certs('ending', '--renew', 'S1');
+    expect(code).toBe(0);
+    expect(stdout).toContain('gets less than the 365 days asked for, because the CA expires then');
+    expect(parsed('ending', 'S1.pem').validTo).toBe(parsed('ending', 'ca.pem').validTo);
   });
 
   test("a new CA beside certs keeps each server's own hosts, and none of the keys", async () => {
