@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { isRunByCi } from '../jest/gate.mjs';
+import { isRunByCi } from '../jest/run-by-ci.mjs';
 import { suiteOf, tiers, timed } from '../jest/suites.mjs';
 import { onFreePorts } from './example-on-free-ports.mjs';
 import { linkClone } from './link-clone.mjs';

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isRunByCi } from '../jest/gate.mjs';
+import { isRunByCi } from '../jest/run-by-ci.mjs';
 
 const root = new URL('../../', import.meta.url);
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { isRunByCi } from './gate.mjs';
+import { isRunByCi } from './run-by-ci.mjs';
 import { largeTag } from './suites.mjs';
 
 const source = `
