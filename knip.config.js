@@ -38,7 +38,7 @@ export default {
         'ts-proto',
         ...Object.keys(dependencies),
       ],
-      ignoreBinaries: ['apt-get', 'dpkg', 'ip', 'micromamba', 'mount', 'promtool', 'setpriv', 'tigerbeetle'],
+      ignoreBinaries: ['apt-get', 'dpkg', 'ip', 'ldd', 'micromamba', 'mount', 'promtool', 'setpriv', 'tigerbeetle'],
     },
     '{packages,apps}/*': {
       entry: ['{src,test,e2e}/**/*.test.{ts,tsx}'],

@@ -22,6 +22,7 @@ test('a watch that must reconnect with an expired client certificate ends with `
   certificate = ca.client('app', { notBefore: Date.UTC(2020, 0), notAfter: Date.UTC(2021, 0) });
   const ended = watch.next().catch((error: unknown) => error);
   await first.close();
-  await using _second = await openKv(options);
+  await using second = await openKv(options);
+  await second.put('key', 'after');
   expect(await ended).toMatchObject({ code: 'refused', message: expect.stringMatching(/certificate.*expired/) });
 });
