@@ -25,7 +25,7 @@ test('an edit is announced, a mistake costs nothing, and StartOver plays the cor
   const first = bench.servers();
 
   await bench.write('test.csv', paying('5O'));
-  await pty.shows('test.csv has changed since the start. StartOver plays it');
+  await pty.shows('test.csv has changed since the start. StartOver loads it');
   pty.press('StartOver');
   await pty.shows('discards all balances and blocks, and reads test.csv');
   pty.press('\r');

@@ -41,3 +41,9 @@ test('a filter without a match says so, and an empty one keeps everything', () =
   expect(linesWith(blocks, 'nobody')).toEqual(['No matching lines.']);
   expect(linesWith(blocks, ' ')).toEqual(blocks);
 });
+
+test('an amount is not found in a hash, but a hash is', () => {
+  const block = ['  block 4  ballot (4,S5)  proposer S5  hash a2a06871c0c8da16…  1 transfer'];
+  expect(linesWith(block, '71')).toEqual(['No matching lines.']);
+  expect(linesWith(block, 'a2a06')).toEqual(block);
+});
