@@ -51,6 +51,23 @@ const moneyCommands = [
   },
 ];
 
+/** Shared by the releases from 08a39da3 on. For the earlier ones, this test already differs by other commands. */
+const startOver = {
+  file: 'apps/cli/src/shell/menu/parse.test.ts',
+  reason: 'Added: the menu command `StartOver`.',
+  tests: ['what can not be understood is answered with what would have been right Print S1'],
+};
+
+/** Shared by the releases from df7de959 to 5a8709b2. */
+const rewordedPreviews = {
+  file: 'apps/cli/src/shell/menu/interpreter.test.ts',
+  reason: 'Reworded: one refusal says "server" for "ledger server", and the other names a further remedy.',
+  tests: [
+    'what a line would do now PrintLog S9 is wrong',
+    'what a line would do now what is known of those that are down is said',
+  ],
+};
+
 /** Shared by the releases from 5a8709b2 on. */
 const ownVersion = {
   file: 'packages/kernel/src/build-info.test.ts',
@@ -121,7 +138,14 @@ export const repairs = {
       edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 6)}"]],
     },
   ],
-  df7de959: [awaitsMismatch('apps/cli/src/verify/record/workload.test.ts')],
+  df7de959: [
+    awaitsMismatch('apps/cli/src/verify/record/workload.test.ts'),
+    {
+      file: 'packages/rpc/src/host/url-authority.test.ts',
+      // Later versions of Node close the whole session, and give the number of that error.
+      edits: [["toThrow('PROTOCOL_ERROR')", 'toThrow(/PROTOCOL_ERROR|closed with error code 1$/)']],
+    },
+  ],
   a0db18cf: [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
   '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts'), findsJoinedNode],
   '08a39da3': [findsJoinedNode],
@@ -471,6 +495,7 @@ export const differences = {
     },
   ],
   df7de959: [
+    rewordedPreviews,
     ...tokenAdvice(),
     ...refusedWhileBusy,
     {
@@ -534,6 +559,7 @@ export const differences = {
     },
   ],
   a0db18cf: [
+    rewordedPreviews,
     ...tokenAdvice(),
     ...refusedWhileBusy,
     ...moneyCommands,
@@ -550,6 +576,7 @@ export const differences = {
     },
   ],
   '5a8709b2': [
+    rewordedPreviews,
     ...tokenAdvice(),
     unknownMethod,
     ...refusedWhileBusy,
@@ -560,10 +587,10 @@ export const differences = {
       tests: ['OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists'],
     },
   ],
-  '08a39da3': [...tokenAdvice(), unknownMethod],
+  '08a39da3': [startOver, ...tokenAdvice()],
   '732965d9': [
+    startOver,
     ...tokenAdvice(),
-    unknownMethod,
     {
       file: 'packages/kv/src/client/locks/frozen-store.test.ts',
       reason: 'Corrected: the short wait refused a free lock, and broke programs of 0.5.0.',
@@ -571,6 +598,7 @@ export const differences = {
     },
   ],
   '87e3de1f': [
+    startOver,
     unknownMethod,
     {
       file: 'apps/kv-server/e2e/client.test.ts',
@@ -585,9 +613,10 @@ export const differences = {
     },
     ownVersion,
   ],
-  c9be9e24: [ownVersion],
-  ebca1b4b: [ownVersion],
+  c9be9e24: [startOver, ownVersion],
+  ebca1b4b: [startOver, ownVersion],
   '633e6b2b': [
+    startOver,
     {
       file: 'apps/cli/e2e/tour.processes.test.ts',
       reason: 'Added: the tour ends with a write that finds no majority.',
@@ -598,10 +627,10 @@ export const differences = {
     },
     ownVersion,
   ],
-  '59ee8f70': [ownVersion],
-  bf7976a1: [ownVersion],
-  '2d04e986': [ownVersion],
-  d2890315: [ownVersion],
+  '59ee8f70': [startOver, ownVersion],
+  bf7976a1: [startOver, ownVersion],
+  '2d04e986': [startOver, ownVersion],
+  d2890315: [startOver, ownVersion],
 };
 
 /**
