@@ -11,7 +11,8 @@ import type { Scene } from '../views/view.js';
 import { views } from '../views/views.js';
 
 /** Lists the keys of this view and all commands, from the tables that define them. */
-export function helpLines({ view, canSuspend }: Ui, scene: Scene): readonly Line[] {
+export function helpLines(ui: Ui, scene: Scene): readonly Line[] {
+  const { view, canSuspend } = ui;
   const { commands } = scene;
   const offered = offeredBindings(scene).filter(({ keys }) => canSuspend || !keys.includes(suspendKey));
   const section = (title: string, place: Place): Line[] => {
