@@ -103,7 +103,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   );
 
   // The picture of it.
-  person.press('t', 't the last round');
+  person.press('t', 't Timeline');
   await person.sees('[t Timeline]', `${leader} up`, '► following', '↑↓ select');
   await person.movesUpTo(`${leader} down`);
   await person.sees(`${leader} down`, `, ${successor}), height 2 ──`, 'x export');
