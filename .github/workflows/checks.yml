@@ -135,6 +135,11 @@ jobs:
         with:
           node-version: 24
           cache: npm
+      - name: Install the programs of the test of packet loss
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes iproute2 nftables
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm run test:long -- seeds
         env:
           MINUTES: 120
