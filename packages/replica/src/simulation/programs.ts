@@ -235,11 +235,16 @@ export class Programs {
 
   /** Ends the failures, and completes a deploy that has begun. */
   heal(): void {
-    const { simulation } = this.#cluster();
     this.#isHealed = true;
     this.#failures.clear();
     if (!this.#isDeploying) return;
     this.#releases.clear();
+    this.#restartOutdated();
+  }
+
+  /** Restarts the running processes that still have release 1. */
+  #restartOutdated(): void {
+    const { simulation } = this.#cluster();
     for (const [node, { release }] of this.#processes) {
       if (release === 1 && simulation.isUp(node)) restartNow(simulation, node);
     }
@@ -254,6 +259,8 @@ export class Programs {
     const findingOf = (node: NodeId): string | undefined => cluster.replica(node)?.status().divergence?.verdict;
     const isWrong = (node: NodeId): boolean => this.#processes.get(node)!.isWrong;
     if (this.#isDeploying) {
+      // `heal` has missed a process whose server was down at that moment, and has since rejoined.
+      this.#restartOutdated();
       wait('the new version is in force', () => nodes.some((node) => cluster.replica(node)?.status().version === 2));
       this.#history.count('switched');
     }
