@@ -1186,11 +1186,19 @@ export const mutants = [
   },
   {
     name: 'a removed disk that a delayed request brings back',
-    rule: 'a former member never takes part again',
+    rule: 'a leader does not admit a disk that it has seen leave',
     file: multi('reconfiguration'),
     find: ' || this.#context.formerDisks.has(disk)',
     replace: '',
     killedBy: members('come back by a delayed request'),
+  },
+  {
+    name: 'a disk that ends when it is admitted again',
+    rule: 'a disk ends only for a membership without it',
+    file: multi('identity'),
+    find: 'this.#admit(own.since);',
+    replace: "if (this.isAdmitted) this.endWith({ code: 'removed', reason: '' }); else this.#admit(own.since);",
+    killedBy: members('hears of its second admission'),
   },
 
   // Disks

@@ -150,6 +150,17 @@ describe('a server that joins', () => {
   });
 });
 
+test('a disk that hears of its second admission, but not of the removal before it, goes on as a member', () => {
+  const s = new LoneServer();
+  const { disk } = s.context.identity;
+  const config = { height: 7, members: s.membersWith('S1', { disk, since: 7 }) };
+  s.receive('S2', { type: 'members', disk, config });
+  s.restart();
+  expect(s.context.identity.since).toBe(7);
+  s.receive('S2', prepare);
+  expect(s.sent('promise')).toHaveLength(1);
+});
+
 test('a server whose requests for blocks do not reach the leader finds another peer that has them', () => {
   const s = new LoneServer();
   const ahead = { height: 1, ballot: ballot(1) };

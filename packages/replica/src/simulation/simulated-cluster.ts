@@ -217,7 +217,7 @@ export class SimulatedCluster<Command, Result> {
     const member = this.head.config.members.find((each) => this.nodeOf(each) === node);
     const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
     if (!member || !identity) return undefined;
-    // A leader that has restarted can admit a removed disk again. If the disk learns of the removal first, it still ends.
+    // A leader that does not remember a removal can admit that disk again. If the disk learns of the removal, it still ends.
     const isFromEarlierAdmission = identity.since !== undefined && identity.since < member.since;
     if (identity.end !== undefined && isFromEarlierAdmission) return undefined;
     const isFounder = member.disk === '' && member.since === 0 && identity.since === 0;
