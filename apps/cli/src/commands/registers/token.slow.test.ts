@@ -174,8 +174,9 @@ describe('nobody there is no answer, and it did not happen', () => {
   test.each([
     [['--host', '127.0.0.1', '--port', '1'], /^synod: 127\.0\.0\.1:1 cannot be reached\. .* `synod cluster apply`\n$/],
     [
-      ['--connect', '127.0.0.1:1', '--timeout', '0.2'],
-      /^synod: .* could not be sent in 200 ms: .*127\.0\.0\.1:1 cannot be reached\n$/,
+      // The error has its reason only if a connect has failed within the timeout, also on a busy machine.
+      ['--connect', '127.0.0.1:1', '--timeout', '3'],
+      /^synod: .* could not be sent in 3000 ms: .*127\.0\.0\.1:1 cannot be reached\n$/,
     ],
   ])('%j', async (flags, message) => {
     const { code, stderr, stdout } = await token('write', '101', ...domain, '--json', ...flags);

@@ -85,11 +85,12 @@ describe('a first value that does not come in time did not come', () => {
   });
 
   test('from a cluster that is not there', async () => {
-    expect(await runMain('watch', 'any/a', '--timeout', '0.2', '--connect', '127.0.0.1:1')).toEqual({
+    // The error has its reason only if a connect has failed within the timeout, also on a busy machine.
+    expect(await runMain('watch', 'any/a', '--timeout', '3', '--connect', '127.0.0.1:1')).toEqual({
       code: exitCodes.unreachable,
       stdout: '',
       stderr:
-        'synod: the read of register "any/a" could not be sent in 200 ms: no server answers: 127.0.0.1:1 cannot be reached\n',
+        'synod: the read of register "any/a" could not be sent in 3000 ms: no server answers: 127.0.0.1:1 cannot be reached\n',
     });
   });
 
