@@ -32,6 +32,11 @@ test('no history loses a word or mixes with another, whatever the operator start
   simulate(ledgerLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
 
+test.each([591_980_312, 1_181_924_606])(
+  'calls are answered in time while a replacement waits for its admission (seed %i)',
+  (seed) => void simulate(ledgerLifecycle, { from: seed, to: seed, complete: false }),
+);
+
 test('an empty disk does not admit another one into a history, beside a founder that never met that server', () => {
   const run = start(4);
   const { simulation } = run;

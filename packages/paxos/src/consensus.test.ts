@@ -220,6 +220,38 @@ describe('whom a round waits for', () => {
     server.accepted('S3');
     expect(nextRound()).toBe(0);
   });
+
+  /** Ends the proposed round, begins another, and returns whether that still waits once it has a quorum. */
+  function waitsInNextRound(server: LoneServer): boolean {
+    expect(server.take('accept')).toHaveLength(4);
+    server.accepted('S2');
+    server.accepted('S3');
+    server.append('b');
+    server.want();
+    server.promise('S2');
+    server.promise('S3');
+    return !server.sent.some(({ message }) => message.type === 'accept');
+  }
+
+  test('not again for a late server that only fetches blocks, as a replacement does before its admission', () => {
+    const server = leading();
+    server.wait(500);
+    expect(waitsInNextRound(server)).toBe(false);
+    const { ballot } = server.consensus.leading!;
+    server.deliver('S4', { type: 'fetch', ballot, height: 1, entries: 0, whole: true });
+    expect(waitsInNextRound(server)).toBe(false);
+  });
+
+  test.each([
+    ['not again for a server that has linked meanwhile, and had 500 ms to answer', 0, false],
+    ['again for a server that has linked meanwhile, and had less time', 1, true],
+  ])('%s', (_case, linkedAfterMs, waitsAgain) => {
+    const server = leading();
+    server.wait(linkedAfterMs);
+    server.link('S5');
+    server.wait(500 - linkedAfterMs);
+    expect(waitsInNextRound(server)).toBe(waitsAgain);
+  });
 });
 
 describe('a round that must propose an accepted block again', () => {

@@ -54,9 +54,12 @@ export class PeerResponsiveness {
     }
   }
 
-  heard(from: NodeId, ballot: Ballot, now: Time): void {
+  heard(from: NodeId, { type, ballot }: PaxosMessage<unknown>, now: Time): void {
     this.#at.set(from, now);
     this.#count(from);
+    // A Fetch does not show that a late peer will promise in time. A replacement that waits for its admission fetches
+    // each block, and promises nothing.
+    if (type === 'fetch' && this.isLate(from, now)) return;
     const question = this.#questions.get(from);
     if (!question || !sameBallot(question.ballot, ballot)) return;
     this.#questions.delete(from);
@@ -79,11 +82,12 @@ export class PeerResponsiveness {
   }
 
   /**
-   * Marks `node` as late, because a round went on without its promise. It is excused if its link has come up since the
-   * request, which may then have been lost.
+   * Marks `node` as late, because a round went on without its promise. It is excused if it has had less than
+   * `inTimeMs` to answer, because its link has only just come up.
    */
   missed(node: NodeId, now: Time): void {
-    if (this.#questions.has(node)) this.#missedAt.set(node, now);
+    const question = this.#questions.get(node);
+    if (question && now - question.at >= this.#inTimeMs) this.#missedAt.set(node, now);
   }
 
   /**
