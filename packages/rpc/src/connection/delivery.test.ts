@@ -1,8 +1,9 @@
-// Which calls a connection sends again, against an HTTP/2 server that ends its streams in each way that a proxy can.
+// Which calls a connection sends again or resets, against an HTTP/2 server that ends its streams in each way that a proxy can.
 import { once } from 'node:events';
 import { constants, createServer, type Http2Server, type ServerHttp2Stream, type Settings } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { cleanup } from '../testing/cleanup.js';
 import { Connection, type UnaryOptions } from './connection.js';
 
@@ -170,5 +171,57 @@ describe('after REFUSED_STREAM', () => {
     expect(await countPages()).toBe(1);
     await expect(countPages()).rejects.toMatchObject({ code: 'unavailable' });
     expect(copies()).toBe(3);
+  });
+});
+
+describe('an aborted call fails at once', () => {
+  afterEach(() => void jest.restoreAllMocks());
+
+  /** Makes a call that the server does not answer, and aborts it. The connection's timers fire only at `passTime`. */
+  async function abortAtServer(options: UnaryOptions) {
+    const aborter = new AbortController();
+    const streams: ServerHttp2Stream[] = [];
+    const hold: Behaviour = (stream) => {
+      streams.push(stream);
+      aborter.abort();
+    };
+    const { connection, call } = await setUp([hold]);
+    const timers = jest.spyOn(realTime, 'setTimeout').mockImplementation(() => setTimeout(() => {}));
+    const outcome = await call({ ...options, signal: aborter.signal });
+    // A reset would reach the server before this call.
+    await call(read);
+    const passTime = () => timers.mock.calls.forEach(([fire]) => fire());
+    return { connection, outcome, stream: streams[0]!, passTime };
+  }
+
+  test('a write is reset', async () => {
+    const { outcome, stream } = await abortAtServer(write);
+    expect([outcome, stream.rstCode]).toEqual(['cancelled, unknown outcome', constants.NGHTTP2_CANCEL]);
+  });
+
+  test('a read is reset only later, so that an answer which is on its way meets an open stream', async () => {
+    const { outcome, stream, passTime } = await abortAtServer(read);
+    expect([outcome, stream.closed]).toEqual(['cancelled, no effect', false]);
+    passTime();
+    await once(stream, 'close');
+    expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  test('closing the connection does not wait for such a read', async () => {
+    const { connection, stream } = await abortAtServer(read);
+    connection.close();
+    await once(stream, 'close');
+    expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  test('a read that still waits for a stream is never sent', async () => {
+    const aborter = new AbortController();
+    const abortAndAnswer: Behaviour = (stream, server) => {
+      aborter.abort();
+      answer(stream, server);
+    };
+    const { call, copies } = await setUp([abortAndAnswer], { maxConcurrentStreams: 1 });
+    const outcomes = await Promise.all([call(read), call({ ...read, signal: aborter.signal }), call(read)]);
+    expect([outcomes, copies()]).toEqual([['answered', 'cancelled, no effect', 'answered'], 2]);
   });
 });

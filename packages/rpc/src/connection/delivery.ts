@@ -54,6 +54,12 @@ export class Delivery {
     return this.#wasHeldBack || this.#isBeyondGoaway(stream);
   }
 
+  /** Whether the call has left this process and is not over. Beyond a server's limit of streams, calls wait here. */
+  get isInFlight(): boolean {
+    const state = http2StreamOf(this.#call)?.state.state;
+    return state === constants.NGHTTP2_STREAM_STATE_OPEN || state === constants.NGHTTP2_STREAM_STATE_HALF_CLOSED_LOCAL;
+  }
+
   /** Whether the call got `REFUSED_STREAM` instead of a response. A server may still have run it. */
   get wasRefused(): boolean {
     return !this.#hasResponse && http2StreamOf(this.#call)?.rstCode === constants.NGHTTP2_REFUSED_STREAM;
