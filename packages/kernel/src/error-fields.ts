@@ -20,6 +20,8 @@ export interface ErrorFields {
   readonly earlierProblem?: string;
   /** The peer which remembers that another disk has superseded this node's. */
   readonly supersededAccordingTo?: NodeId;
+  /** On the reason of an abort: the request is a duplicate, and another server has answered first. */
+  readonly isAnsweredElsewhere?: boolean;
 }
 
 const fieldsByError = weakMapOfAllCopies<Error, ErrorFields>('errorFields');

@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { until } from '@synod/kernel/testing';
 import { pause } from '../calls/pause.js';
 import { firstAnswer } from './first-answer.js';
@@ -20,6 +21,16 @@ test('who is asked later has only what is left of the time', async () => {
   expect(given[0]).toBeLessThanOrEqual(10_000);
   expect(given[1]).toBeLessThan(given[0]!);
   expect(given[2]).toBeLessThan(given[1]!);
+});
+
+test('a slower request is aborted as a duplicate, so that its connection may still take the answer', async () => {
+  const links = ['S1', 'S2'].map((id) => ({ id }) as ServerLink);
+  const signals: AbortSignal[] = [];
+  await firstAnswer(links, {}, async ({ id }, { signal }) => {
+    signals.push(signal!);
+    return id === 'S1' ? new Promise<never>(() => {}) : id;
+  });
+  expect(fieldsOf(signals[0]!.reason)).toEqual({ isAnsweredElsewhere: true });
 });
 
 afterEach(() => void jest.restoreAllMocks());

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/transport/client';
 import { abortWith } from '../calls/arguments.js';
 import { isPassing } from '../calls/retry.js';
@@ -14,6 +15,10 @@ const probeMs = 1_000;
  * probe. They are asked last until they answer again, so that they do not delay every call.
  */
 const overtaken = new WeakMap<ServerLink, number>();
+
+const answeredElsewhere = withFields(new SynodError('cancelled', 'another server has answered'), {
+  isAnsweredElsewhere: true,
+});
 
 type Ask<T> = (link: ServerLink, options: CallOptions) => Promise<T>;
 
@@ -62,7 +67,7 @@ export async function firstAnswer<T>(
   } finally {
     clearTimeout(timer);
     undo();
-    enough.abort();
+    enough.abort(answeredElsewhere);
     for (const link of late) probeIfDue(link, ask);
   }
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { constants, createServer, type Http2Server, type ServerHttp2Stream, type Settings } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { cleanup } from '../testing/cleanup.js';
 import { Connection, type UnaryOptions } from './connection.js';
@@ -177,13 +178,15 @@ describe('after REFUSED_STREAM', () => {
 describe('an aborted call fails at once', () => {
   afterEach(() => void jest.restoreAllMocks());
 
+  const answeredElsewhere = withFields(new Error('answered'), { isAnsweredElsewhere: true });
+
   /** Makes a call that the server does not answer, and aborts it. The connection's timers fire only at `passTime`. */
-  async function abortAtServer(options: UnaryOptions) {
+  async function abortAtServer(options: UnaryOptions, reason?: Error) {
     const aborter = new AbortController();
     const streams: ServerHttp2Stream[] = [];
     const hold: Behaviour = (stream) => {
       streams.push(stream);
-      aborter.abort();
+      aborter.abort(reason);
     };
     const { connection, call } = await setUp([hold]);
     const timers = jest.spyOn(realTime, 'setTimeout').mockImplementation(() => setTimeout(() => {}));
@@ -194,30 +197,33 @@ describe('an aborted call fails at once', () => {
     return { connection, outcome, stream: streams[0]!, passTime };
   }
 
-  test('a write is reset', async () => {
-    const { outcome, stream } = await abortAtServer(write);
-    expect([outcome, stream.rstCode]).toEqual(['cancelled, unknown outcome', constants.NGHTTP2_CANCEL]);
+  test.each([
+    ['a write', write, 'unknown outcome'],
+    ['a read', read, 'no effect'],
+  ])('%s is reset, which frees its stream', async (_, options, effect) => {
+    const { outcome, stream } = await abortAtServer(options);
+    expect([outcome, stream.rstCode]).toEqual([`cancelled, ${effect}`, constants.NGHTTP2_CANCEL]);
   });
 
-  test('a read is reset only later, so that an answer which is on its way meets an open stream', async () => {
-    const { outcome, stream, passTime } = await abortAtServer(read);
+  test('a duplicate is reset only later, so that an answer which is on its way meets an open stream', async () => {
+    const { outcome, stream, passTime } = await abortAtServer(read, answeredElsewhere);
     expect([outcome, stream.closed]).toEqual(['cancelled, no effect', false]);
     passTime();
     await once(stream, 'close');
     expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
   });
 
-  test('closing the connection does not wait for such a read', async () => {
-    const { connection, stream } = await abortAtServer(read);
+  test('closing the connection does not wait for a duplicate', async () => {
+    const { connection, stream } = await abortAtServer(read, answeredElsewhere);
     connection.close();
     await once(stream, 'close');
     expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
   });
 
-  test('a read that still waits for a stream is never sent', async () => {
+  test('a duplicate that still waits for a stream is never sent', async () => {
     const aborter = new AbortController();
     const abortAndAnswer: Behaviour = (stream, server) => {
-      aborter.abort();
+      aborter.abort(answeredElsewhere);
       answer(stream, server);
     };
     const { call, copies } = await setUp([abortAndAnswer], { maxConcurrentStreams: 1 });

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 
 /**
  * Combines the two ways to abort a call: the caller's signal, and the closing of its connection. If the connection
@@ -19,6 +20,11 @@ export class GiveUp {
   /** Whether the call was cancelled on purpose, by its signal or by `close`. */
   get wished(): boolean {
     return this.#caller?.aborted === true || (this.#closed.aborted && !(this.#closed.reason instanceof SynodError));
+  }
+
+  /** Whether the call was aborted only because another server has answered the same request. */
+  get isAnsweredElsewhere(): boolean {
+    return !this.#closed.aborted && fieldsOf(this.#caller?.reason).isAnsweredElsewhere === true;
   }
 
   /** Throws `cancelled`, or the reason why the connection closed, if the call is aborted. Use it before sending. */
