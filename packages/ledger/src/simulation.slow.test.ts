@@ -18,3 +18,7 @@ describe('3 servers, through every fault but a disk that lies', () => {
 test('a repeated transfer whose block carries a long log over 1 Mbit/s is answered (large)', () => {
   simulate(ledgerSystem, { from: 427_754_414, to: 427_754_414, complete: false });
 }, 60_000);
+
+test('the ledger is not at rest while the block of an abandoned round still crosses a link (large)', () => {
+  simulate(ledgerSystem, { from: 2_128_216_029, to: 2_128_216_029, complete: false });
+}, 60_000);

@@ -1,6 +1,6 @@
 import { invariant, type NodeId } from '@synod/kernel';
 import type { Holdings } from '../ledger-audit.js';
-import type { LedgerStatus } from '../protocol.js';
+import type { LedgerProtocol, LedgerStatus } from '../protocol.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
@@ -37,6 +37,7 @@ function isSettled(bank: SimulatedBank, states: readonly LedgerStatus[]): boolea
   if (new Set(states.map(({ height, hash }) => `${height} ${hash}`)).size > 1) return false;
   if (states.some(({ height }) => height < bank.audit.chain.length)) return false;
   if (states.some(({ undecided, round, missing }) => undecided > 0 || round !== undefined || missing)) return false;
+  if (isRoundInFlight(bank)) return false;
   const logs = bank.surviving.map((server) => bank.ask(server, { type: 'log' }, 'log').log);
   const balances = new Map(bank.accounts.map(({ id, initial }) => [id, initial]));
   const executed = [...bank.audit.chain, ...logs].flatMap(({ entries }) => entries);
@@ -46,6 +47,12 @@ function isSettled(bank: SimulatedBank, states: readonly LedgerStatus[]): boolea
   }
   const heads = new Map(logs.flatMap(({ pending }) => pending.toReversed()).map((head) => [head.from, head]));
   return [...heads.values()].every(({ from, amount }) => balances.get(from)! < amount);
+}
+
+/** On a slow link, the logs and the block of a round can still be travelling after its proposer has given up. */
+function isRoundInFlight({ simulation }: SimulatedBank): boolean {
+  const messages = simulation.inFlight.map(({ message }) => message as LedgerProtocol['message']);
+  return messages.some(({ type }) => type === 'promise' || type === 'accept');
 }
 
 /** Checks that the server can return the whole chain, including the blocks that it once skipped by a snapshot. */
