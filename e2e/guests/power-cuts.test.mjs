@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
 import { installTimeoutMs, scratch } from '../support/installed-package.mjs';
@@ -38,8 +38,6 @@ const loads = [
 ];
 
 let programs = '';
-/** @type {Guest} */
-let guest;
 
 /**
  * The script that starts three servers. The ports are the guest's own, so they are always free.
@@ -63,22 +61,26 @@ function cluster(kind, section) {
     done`;
 }
 
-/** @param {string} script to run in the root of the guest's disk */
-function runOnDisk(script) {
+/**
+ * @param {Guest} guest
+ * @param {string} script to run in the root of the guest's disk
+ */
+function runOnDisk(guest, script) {
   return guest.run(`cd /mnt\n${script}`);
 }
 
 /**
  * Starts the clients, and cuts the power while they write.
  *
+ * @param {Guest} guest
  * @param {Load} load
  * @param {number} cut the index in `cutsAfter`
  * @returns {Promise<string[]>} the ids of all writes that were acknowledged
  */
-async function writeAndCut({ workload, cutsAfter, clients = ['a'] }, cut) {
+async function writeAndCut(guest, { workload, cutsAfter, clients = ['a'] }, cut) {
   for (const client of clients) {
     const write = `node '${workloadsPath}' ${workload} write ${client}-${cut}`;
-    await runOnDisk(`${write} 2>> /media/errors || echo "ended with $?" >> /media/failed &`);
+    await runOnDisk(guest, `${write} 2>> /media/errors || echo "ended with $?" >> /media/failed &`);
   }
   // What follows the last line break is empty, or a line that is still being written.
   const acknowledged = () => guest.read('acknowledged').split('\n').slice(0, -1);
@@ -97,14 +99,15 @@ async function writeAndCut({ workload, cutsAfter, clients = ['a'] }, cut) {
 /**
  * Makes all cuts of a load on one disk. After each, it checks every write that has been acknowledged so far.
  *
+ * @param {Guest} guest
  * @param {string} fileSystem
  * @param {Load} load
  * @returns {Promise<string[]>} the ids of the writes that were lost by the first cut that lost any
  */
-async function lostByCuts(fileSystem, load) {
+async function lostByCuts(guest, fileSystem, load) {
   const start = async () => {
     await guest.run('mount /dev/ubda /mnt');
-    await runOnDisk(load.servers ?? '');
+    await runOnDisk(guest, load.servers ?? '');
   };
   await guest.boot();
   await guest.run(`mkfs.${fileSystem} -q /dev/ubda`);
@@ -112,15 +115,30 @@ async function lostByCuts(fileSystem, load) {
 
   const expected = [];
   for (const cut of load.cutsAfter.keys()) {
-    expected.push(...(await writeAndCut(load, cut)));
+    expected.push(...(await writeAndCut(guest, load, cut)));
     await guest.boot();
     await start();
     writeFileSync(join(guest.shared, 'expected'), JSON.stringify(expected));
     /** @type {string[]} */
-    const lost = JSON.parse(await runOnDisk(`node '${workloadsPath}' ${load.workload} check`));
+    const lost = JSON.parse(await runOnDisk(guest, `node '${workloadsPath}' ${load.workload} check`));
     if (lost.length > 0) return lost;
   }
   return [];
+}
+
+/**
+ * Does the same on a new guest, which has no power afterwards.
+ *
+ * @param {string} fileSystem
+ * @param {Load} load
+ */
+async function lostOnNewGuest(fileSystem, load) {
+  const guest = new Guest(programs, scratch);
+  try {
+    return await lostByCuts(guest, fileSystem, load);
+  } finally {
+    await guest.cutPower();
+  }
 }
 
 // The suite is skipped where Debian's packages cannot be had.
@@ -128,18 +146,15 @@ async function lostByCuts(fileSystem, load) {
   beforeAll(() => {
     programs = unpackPrograms(join(scratch, 'debian'));
   }, installTimeoutMs);
-  beforeEach(() => {
-    guest = new Guest(programs, scratch);
-  });
-  afterEach(() => guest.cutPower());
 
+  // A guest has one processor, so two run at once.
   describe.each(['ext4', 'xfs'])('on %s', (fileSystem) => {
-    test('loses files that were not synced, so the other tests can fail', async () => {
-      expect(await lostByCuts(fileSystem, { workload: 'unsynced', cutsAfter: [100] })).not.toEqual([]);
+    test.concurrent('loses files that were not synced, so the other tests can fail', async () => {
+      expect(await lostOnNewGuest(fileSystem, { workload: 'unsynced', cutsAfter: [100] })).not.toEqual([]);
     });
 
-    test.each(loads)('loses nothing that was acknowledged, under %s', async (_, load) => {
-      expect(await lostByCuts(fileSystem, load)).toEqual([]);
+    test.concurrent.each(loads)('loses nothing that was acknowledged, under %s', async (_, load) => {
+      expect(await lostOnNewGuest(fileSystem, load)).toEqual([]);
     });
   });
 });

@@ -29,6 +29,8 @@ const options = [...roots, ...jestArguments(process.cwd())];
 if (['slow', ...tiers.gate].includes(suite) && suite !== 'guests') options.push('--maxWorkers=3');
 // The first three run beside `slow`, which takes longer than all of them together. A guest keeps one processor busy.
 if (['compatibility', 'e2e', 'tooling', 'guests'].includes(suite)) options.push('--maxWorkers=2');
+if (suite === 'guests') options.push('--maxConcurrency=2');
+if (tiers.gate.includes(suite)) options.push(`--testSequencer=${join(repository, 'tools/jest/slowest-first.mjs')}`);
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite(await filtersIn(args)));
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {
