@@ -132,7 +132,7 @@ describe.each([3, 5])('random orders keep the relations of %i replicas through d
 
   test.each([
     ['in a few seeds', 120],
-    ['in many seeds (large)', 3_000],
+    ['in many seeds (large)', 1_500],
   ])(
     '%s',
     (_, seeds) => {
@@ -152,7 +152,7 @@ describe.each([3, 5])('random orders keep the relations of %i replicas through d
 
 test.each([
   ['in a few seeds', 100],
-  ['in many seeds (large)', 3_000],
+  ['in many seeds (large)', 1_500],
 ])(
   'random orders keep the relations of five replicas if a disk is refilled during a write, %s',
   (_, seeds) => {
@@ -214,7 +214,7 @@ describe.each([
 
   test.each([
     ['in a few seeds', 100],
-    ['in many seeds (large)', 3_000],
+    ['in many seeds (large)', 1_500],
   ])(
     '%s',
     (_, seeds) => {

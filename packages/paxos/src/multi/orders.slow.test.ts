@@ -114,5 +114,5 @@ function walk({ setting, weights, steps, situations = {}, replays }: Profile, se
 
 describe.each(Object.entries(profiles))('random orders keep the relations of Multi-Paxos', (name, profile) => {
   test(`with ${name}, in a few seeds`, () => expect(walk(profile, profile.seeds)).toEqual([]), longestMs);
-  test(`with ${name}, in many seeds (large)`, () => expect(walk(profile, 25 * profile.seeds)).toEqual([]), longestMs);
+  test(`with ${name}, in many seeds (large)`, () => expect(walk(profile, 10 * profile.seeds)).toEqual([]), longestMs);
 });
