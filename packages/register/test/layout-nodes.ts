@@ -67,6 +67,12 @@ export class LayoutNodes {
     this.#nodes.get(at)!.deliver('A', { type: 'write', mark: initialConfigId, incarnation, items });
   }
 
+  /** Delivers a copy of the confirmation that `from` has once given to the present disk of `to`. */
+  repeatConfirmation(from: NodeId, to: NodeId): void {
+    const diskOf = (id: NodeId) => this.poll({ nodes: [{ id, address: id }], request: {} }, id)[0]!.disk;
+    this.#nodes.get(to)!.deliver(from, { type: 'acquainted', identity: diskOf(to), sender: diskOf(from) });
+  }
+
   /** Tells both nodes that their link is new. */
   connect(a: NodeId, b: NodeId): void {
     this.#nodes.get(a)!.step({ kind: 'link', peer: b, up: true });

@@ -116,8 +116,7 @@ export class Membership {
     if (!this.#configuration.isInHistory || hasYetToCopy) this.registration.forgetPeers(effects);
     // If a new layout lists this node without naming this disk, the node may have been removed and added again while
     // the disk was away. Its peers have then forgotten the disk, so their old confirmations must not count.
-    const isPassedOver = layout.nodes.some(({ id }) => id === this.#self) && !this.standing.isNamed;
-    if (isNew && isPassedOver) this.registration.forgetConfirmations(effects);
+    if (isNew && this.#isPassedOver) this.registration.forgetConfirmations(effects);
     this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
     const admissions = admissionsIn(layout);
     const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
@@ -127,6 +126,12 @@ export class Membership {
     const isAdded = this.standing.isNamed || !this.#options.replacement;
     if (this.standing.state === 'waiting' && isAdded) this.#enter('member', effects);
     this.#advance(effects);
+  }
+
+  /** Whether the stored layout lists this node without naming this disk. */
+  get #isPassedOver(): boolean {
+    const isListed = this.#configuration.layout?.nodes.some(({ id }) => id === this.#self) ?? false;
+    return isListed && !this.standing.isNamed;
   }
 
   recoverReplacement(replacement: Replacement): void {
@@ -232,11 +237,18 @@ export class Membership {
     if (standing.state === 'waiting') return;
     if (identity === this.#identity) {
       registration.confirmed(from, sender, effects);
+      // A late copy of an old confirmation may have ended the peer's introductions, so it would never learn that this
+      // node has forgotten its disk. The conditions are those for the same answer in `introduced`.
+      const isForgotten = standing.diskOf(from) === undefined && !standing.recordsFounders && standing.isReady;
+      if (isForgotten) registration.answer(from, effects);
     } else if (standing.isReplacement) {
       // The peer may not have heard of the replacement yet.
       this.#replacements.sendTo(from, effects);
-    } else if (standing.state === 'member' && !registration.isKnownTo([from])) {
-      this.#enter('lost', effects);
+    } else if (standing.state === 'member') {
+      // A confirmation outranks other answers, which may be late. But if the layout passes this disk over, and the peer
+      // has no disk on record, the confirmation is the late one.
+      const isConfirmationOld = identity === noDisk && this.#isPassedOver;
+      if (!registration.isKnownTo([from]) || isConfirmationOld) this.#enter('lost', effects);
     }
   }
 
