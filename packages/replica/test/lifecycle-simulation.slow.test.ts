@@ -5,3 +5,7 @@ import { replicaLifecycle } from '../src/simulation/index.js';
 test('no history loses a word or mixes with another, whatever the operator starts', () => {
   simulate(replicaLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
+
+test('a replacement without a cluster id answers no old heartbeat of a former cluster to the new leader', () => {
+  simulate(replicaLifecycle, { from: 1_984_946_466, to: 1_984_946_466, complete: false });
+}, 60_000);

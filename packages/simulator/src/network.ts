@@ -383,7 +383,10 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     if (!this.#sharesHistory(to, from, claim)) return false;
     if (incarnation < judged) {
       // The loop would count the message as a vote of the disk that greeted last. See `TransportEvents.greet`.
-      if (standing.admission && welcomed.get(from)?.disk !== standing.disk) return false;
+      const greeted = welcomed.get(from)?.disk;
+      if (standing.admission && greeted !== standing.disk) return false;
+      // A receiver without a cluster id would answer the former cluster's message over its link to the present one.
+      if (greeted !== undefined && areOfTwoClusters(claim, this.#latestClaims.get(greeted))) return false;
       return ever.has(incarnation);
     }
     if (welcomed.get(from)?.incarnation !== incarnation && !this.#welcomes(to, from, standing)) return false;
@@ -498,6 +501,12 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   #peers(node: NodeId): NodeId[] {
     return this.#nodes.filter((peer) => peer !== node);
   }
+}
+
+/** Whether both claims name a founding, and these share no disk. */
+function areOfTwoClusters(one: HistoryClaim | undefined, other: HistoryClaim | undefined): boolean {
+  if (!one?.founding.length || !other?.founding.length) return false;
+  return !one.founding.some((disk) => other.founding.includes(disk));
 }
 
 function newDirection<M>(reviving: Random): Direction<M> {
