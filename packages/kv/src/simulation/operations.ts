@@ -235,6 +235,9 @@ export function drawLargePut(
   return [{ at, client, type: 'put-large', key: `large/${number % 2}`, id: `large${number}`, bytes }];
 }
 
+/** A write that every watch must deliver before the calls of `eachKindOfCall`. Its id is just below theirs. */
+export const firstWriteAfterHealing: KvOperation = { type: 'put', id: 'v999999999', key: 'data/2', client: 0 };
+
 /**
  * Returns the calls with which a client is tested after the faults have ended. `round` numbers the tested clients, to
  * keep their ids apart.

@@ -173,3 +173,7 @@ test('no server halts in the calm period of slow links, where an election is a v
   const { violation } = await Tape.of(kvSystem, kvSystem.plan(154_001));
   expect(violation?.message).toBeUndefined();
 }, 120_000);
+
+test('a watch that still fails over when the faults end has resumed before the history is compacted (large)', async () => {
+  await expect(simulate(1_873_849_872, 1_873_849_872)).resolves.toBeDefined();
+}, 120_000);
