@@ -211,8 +211,9 @@ export class Healing {
     this.#moves.hurry();
     this.#awaitFreeLinks();
     // If the layout never changes, try to abandon the node right after the faults, before the cluster has had time to
-    // settle.
-    const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
+    // settle. That must wait if the node may be the only peer from which a former disk can learn of its replacement.
+    const mayAbandonAtOnce = !this.#layouts && !this.#moves.hasFormerWithOldAddresses;
+    const isAbandonedAtOnce = abandoned !== undefined && mayAbandonAtOnce && this.#abandon(abandoned);
     // Exchange any disk that was rolled back or superseded. One that was superseded while it was linked would not stop
     // by itself, because its peers ignore it and do not refuse it.
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);

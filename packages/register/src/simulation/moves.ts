@@ -34,6 +34,12 @@ export class Moves {
     return this.#current !== undefined;
   }
 
+  /** Whether a former disk still runs, and may not know where another node runs now. */
+  get hasFormerWithOldAddresses(): boolean {
+    const isFormerUp = [...this.#former].some((place) => this.#simulation.isUp(place));
+    return isFormerUp && this.#places.size > 1;
+  }
+
   wasReplaced(node: NodeId): boolean {
     return this.#places.has(node);
   }
