@@ -78,4 +78,15 @@ export const storedCases = [
       { name: 'wake', id: 'S2', choices: {} },
     ],
   },
+  {
+    title: 'a key-value server misses the first change of members',
+    start: { system: 'store', size: 5, usesTls: false, beginsOnRelease: false },
+    steps: [
+      { name: 'sleep', id: 'S2', choices: { kills: false } },
+      { name: 'add', id: 'S6', choices: { getsNewAddress: false } },
+      { name: 'wake', id: 'S2', choices: {} },
+      // It has caught up, and so accepts the new file without `--join`.
+      { name: 'restart', id: 'S2', choices: { kills: false } },
+    ],
+  },
 ];

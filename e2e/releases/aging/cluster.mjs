@@ -23,6 +23,8 @@ const allIds = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'];
 export class Cluster {
   /** The member that stays down while the cluster changes. @type {string | undefined} */
   sleeper;
+  /** Whether the members were the founders when the sleeper stopped, so that it may have seen no change. */
+  hasSleptSinceFounding = false;
   /** The peer addresses in the file with which the sleeper last ran. @type {string[]} */
   outdatedAddresses = [];
   /** The servers whose runbooks differ because they were replaced. @type {Set<string>} */
@@ -48,6 +50,8 @@ export class Cluster {
     this.folder = folder;
     this.system = system;
     this.members = allIds.slice(0, size);
+    /** The members at the start, or at the last restore. */
+    this.founders = [...this.members];
     this.ids = system === 'ledger' ? this.members : allIds;
     /** The replica sets of the registers that not all members hold. The first server of `single` is its writer. */
     this.layout = { shared: this.members.slice(0, 3), single: this.members.slice(-3) };
@@ -61,6 +65,10 @@ export class Cluster {
   /** The members that run between two steps. */
   get awake() {
     return this.members.filter((id) => id !== this.sleeper);
+  }
+
+  get hasFoundersAsMembers() {
+    return this.members.toSorted().join() === this.founders.toSorted().join();
   }
 
   /** Each token with its replica set, whose first server is its writer. */

@@ -167,13 +167,16 @@ export async function sleep(cluster, id, choices) {
   cluster.writeConfig('outdated');
   cluster.outdatedAddresses = cluster.members.map((member) => cluster.addressOf(member));
   cluster.sleeper = id;
+  cluster.hasSleptSinceFounding = cluster.hasFoundersAsMembers;
   await stopOrKill(cluster, [id], choices);
 }
 
 /** @type {Runbook} */
 export async function wake(cluster, id) {
   cluster.sleeper = undefined;
-  await cluster.start([id]);
+  // A key-value server that has missed the first change of members refuses a file that lists other servers.
+  const needsJoin = cluster.system === 'store' && cluster.hasSleptSinceFounding && !cluster.hasFoundersAsMembers;
+  await cluster.start([id], { flags: needsJoin ? ['--join'] : [] });
   await repair(cluster);
 }
 
@@ -342,6 +345,7 @@ async function startNewGeneration(cluster, state) {
   // The new chain of a ledger omits the past replacements.
   if (cluster.system === 'ledger') cluster.replaced.clear();
   cluster.sleeper = undefined;
+  cluster.founders = [...cluster.members];
   await cluster.start(cluster.members);
   if (restartsClient) await cluster.writer.start();
 }
