@@ -1,4 +1,5 @@
 import {
+  historyRecord,
   invariant,
   type NodeId,
   type Outgoing,
@@ -386,7 +387,8 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
       const greeted = welcomed.get(from)?.disk;
       if (standing.admission && greeted !== standing.disk) return false;
       // A receiver without a cluster id would answer the former cluster's message over its link to the present one.
-      if (greeted !== undefined && areOfTwoClusters(claim, this.#latestClaims.get(greeted))) return false;
+      const present = greeted === undefined ? undefined : this.#latestClaims.get(greeted);
+      if (claim && present && historyRecord.differ(claim.founding, present.founding)) return false;
       return ever.has(incarnation);
     }
     if (welcomed.get(from)?.incarnation !== incarnation && !this.#welcomes(to, from, standing)) return false;
@@ -501,12 +503,6 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   #peers(node: NodeId): NodeId[] {
     return this.#nodes.filter((peer) => peer !== node);
   }
-}
-
-/** Whether both claims name a founding, and these share no disk. */
-function areOfTwoClusters(one: HistoryClaim | undefined, other: HistoryClaim | undefined): boolean {
-  if (!one?.founding.length || !other?.founding.length) return false;
-  return !one.founding.some((disk) => other.founding.includes(disk));
 }
 
 function newDirection<M>(reviving: Random): Direction<M> {
