@@ -58,6 +58,12 @@ describe('synod simulate', () => {
     expect(readSchedule(await readFile('seven.json', 'utf8'))).toMatchObject({ system: 'ledger', seed: 7 });
   });
 
+  test('of a seed whose servers are down for most operations fails with one line', async () => {
+    const { code, stderr } = await runMain('simulate', 'register', '--seeds', '402121221');
+    expect(code).toBe(exitCodes.failed);
+    expect(stderr).toMatch(/^.*seed 402121221 has too little coverage: operations: \d+, expected at least 200\n$/);
+  });
+
   test.each([
     [['tokens'], /Allowed choices are register, ledger/],
     [['register', '--seeds', '5..2'], /Expected one seed or a range, for example 1\.\.10000/],

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
+import { SynodError } from '@synod/kernel';
 import { addCoverage, noCoverage, type Coverage, type PlanOptions } from '@synod/simulator';
 import type { ShrinkNotice } from './seed-report.js';
 import type { FoundViolation, SeedReport, SeedTask } from './seed-worker.js';
@@ -80,7 +81,7 @@ function workOff(
     worker.on('error', reject);
     worker.on('message', (report: SeedReport | ShrinkNotice) => {
       if (report.kind === 'shrinking') return shrinking(report);
-      if (report.kind === 'failed') return reject(new Error(report.message));
+      if (report.kind === 'failed') return reject(new SynodError('internal', report.message));
       take(report);
       give();
     });
