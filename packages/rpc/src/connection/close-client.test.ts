@@ -16,3 +16,19 @@ test('a channel that is closed in the tick in which it began to connect stays cl
     peer.close();
   }
 });
+
+test('a channel that is asked to connect just after its close stays closed', async () => {
+  const peer = await HandMadePeer.listen();
+  const client = new Client(peer.address, credentials.createInsecure());
+  try {
+    // A call that finds its channel idle asks for a connection in the next tick.
+    process.nextTick(() => client.getChannel().getConnectivityState(true));
+    closeClient(client);
+    await setImmediate();
+    await setImmediate();
+    expect(client.getChannel().getConnectivityState(false)).toBe(connectivityState.SHUTDOWN);
+  } finally {
+    client.close();
+    peer.close();
+  }
+});

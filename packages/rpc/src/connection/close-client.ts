@@ -1,11 +1,20 @@
 import type { Client } from '@grpc/grpc-js';
 import { realTime } from '@synod/kernel/internal/real-time';
 
+interface ChannelInternals {
+  readonly internalChannel?: {
+    readonly resolvingLoadBalancer?: { readonly innerResolver?: { listener?: () => boolean } };
+  };
+}
+
 /**
- * Closes a client permanently. grpc-js delivers the address of a new channel in a later tick, even if the channel has been
- * closed meanwhile. The channel would then reconnect for ever, so it is closed again once those ticks have run.
+ * Closes a client permanently. In a later tick, grpc-js may deliver an address to a closed channel, or ask it to connect.
+ * The channel would then reconnect for ever. So its resolver is silenced, for which there is no public interface, and it
+ * is closed again once those ticks have run.
  */
 export function closeClient(client: Client): void {
+  const resolver = (client.getChannel() as ChannelInternals).internalChannel?.resolvingLoadBalancer?.innerResolver;
+  if (resolver?.listener) resolver.listener = () => false;
   client.close();
   realTime.setImmediate(() => client.close());
 }
