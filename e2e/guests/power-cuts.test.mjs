@@ -127,7 +127,7 @@ async function lostByCuts(guest, fileSystem, load) {
 }
 
 /**
- * Does the same on a new guest, which has no power afterwards.
+ * Runs `lostByCuts` on a new guest, and cuts that guest's power at the end.
  *
  * @param {string} fileSystem
  * @param {Load} load

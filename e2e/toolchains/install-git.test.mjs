@@ -34,7 +34,7 @@ test('pnpm installs libraries and commands that work', async () => {
   await tryProject(project);
 });
 
-// npm 12 needs a newer Node, which comes from conda-forge.
+// npm 12 needs a newer Node from conda-forge, so this test is skipped without micromamba.
 (hasMicromamba ? test : test.skip)('npm 12 installs libraries and commands that work (needs micromamba)', async () => {
   const env = await packageManager('npm@12.2.3', condaPrograms('nodejs'));
   expect(await run('npm', ['--version'], scratch, env)).toMatch(/^12\./);

@@ -85,7 +85,7 @@ export const storedCases = [
       { name: 'sleep', id: 'S2', choices: { kills: false } },
       { name: 'add', id: 'S6', choices: { getsNewAddress: false } },
       { name: 'wake', id: 'S2', choices: {} },
-      // It has caught up, and so accepts the new file without `--join`.
+      // The operator keeps `--join` for later starts, so S2 must also restart with it after catching up.
       { name: 'restart', id: 'S2', choices: { kills: false } },
     ],
   },
