@@ -1,11 +1,6 @@
 import type { Client } from '@grpc/grpc-js';
 import { realTime } from '@synod/kernel/internal/real-time';
-
-interface ChannelInternals {
-  readonly internalChannel?: {
-    readonly resolvingLoadBalancer?: { readonly innerResolver?: { listener?: () => boolean } };
-  };
-}
+import { resolverOf } from './channel-resolver.js';
 
 /**
  * Closes a client permanently. In a later tick, grpc-js may deliver an address to a closed channel, or ask it to connect.
@@ -13,7 +8,7 @@ interface ChannelInternals {
  * is closed again once those ticks have run.
  */
 export function closeClient(client: Client): void {
-  const resolver = (client.getChannel() as ChannelInternals).internalChannel?.resolvingLoadBalancer?.innerResolver;
+  const resolver = resolverOf(client);
   if (resolver?.listener) resolver.listener = () => false;
   client.close();
   realTime.setImmediate(() => client.close());

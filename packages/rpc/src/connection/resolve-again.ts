@@ -1,13 +1,8 @@
 import type { Client } from '@grpc/grpc-js';
+import { resolverOf } from './channel-resolver.js';
 
 /** The least time between two lookups of a server's name. */
 export const resolveEveryMs = 1000;
-
-interface ChannelInternals {
-  readonly internalChannel?: {
-    readonly resolvingLoadBalancer?: { readonly innerResolver?: { readonly updateResolution?: () => void } };
-  };
-}
 
 /**
  * Makes a channel look up its server's name again. By itself grpc-js does so only when a connection attempt fails, and an
@@ -15,5 +10,5 @@ interface ChannelInternals {
  * interface for this; if the private one is gone, it does nothing.
  */
 export function resolveAgain(client: Client): void {
-  (client.getChannel() as ChannelInternals).internalChannel?.resolvingLoadBalancer?.innerResolver?.updateResolution?.();
+  resolverOf(client)?.updateResolution?.();
 }
