@@ -9,7 +9,8 @@ import { resolverOf } from './channel-resolver.js';
  */
 export function closeClient(client: Client): void {
   const resolver = resolverOf(client);
-  if (resolver?.listener) resolver.listener = () => false;
+  // A listener that returns false makes the resolver look the name up again.
+  if (resolver?.listener) resolver.listener = () => true;
   client.close();
   realTime.setImmediate(() => client.close());
 }
