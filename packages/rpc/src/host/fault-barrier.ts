@@ -5,6 +5,7 @@ import type { Server, Socket } from 'node:net';
 import { InvariantError } from '@synod/kernel';
 import { http2StreamOf } from '../stream/layers.js';
 import { addressOf, unknownAddress } from './caller.js';
+import { sendGoawayBeforeClose } from './graceful-close.js';
 import { ThrottledLog, type Report } from './throttled-log.js';
 
 /** The events whose listeners free resources. If one of these listeners throws, the others must still run. */
@@ -81,6 +82,7 @@ export class FaultBarrier {
         return (error) => this.failConnection(subject as Socket, error);
       case 'session':
         this.#guardSession(subject as Http2Session);
+        sendGoawayBeforeClose(subject as Http2Session);
         return (error) => this.#failSession(subject as Http2Session, error);
       case 'stream':
         this.#guardStream(subject as Http2Stream);
