@@ -92,7 +92,8 @@ describe('cells', () => {
   });
 
   test('a reader that leaves early stops the node', async () => {
-    await Promise.all(Array.from({ length: 40 }, (_, i) => calls.write(`big/${i}`, Buffer.alloc(512 * 1024))));
+    // One at a time, so that no write spends its timeout waiting for the others.
+    for (let i = 0; i < 40; i++) await calls.write(`big/${i}`, Buffer.alloc(512 * 1024));
     for await (const { key } of calls.cells()) {
       expect(key).toMatch(/^big/);
       break;
