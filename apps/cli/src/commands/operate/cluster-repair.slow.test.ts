@@ -197,9 +197,12 @@ describe('after the loss of most disks', () => {
       }
       await stop('S1', 'S2');
       for (const id of ['S1', 'S2']) await servers.start(id, { dataDirectory: path(`empty/${id}`) });
-      const { stdout } = await until(async () => {
-        const status = await synod('status');
-        return status.stdout.includes('synod recover') && status;
+      let stdout = '';
+      await until(async () => {
+        ({ stdout } = await synod('status'));
+        return stdout.includes('synod recover');
+      }).catch((cause: unknown) => {
+        throw new Error(`the last status was:\n${stdout}`, { cause });
       });
       expect(stdout).toContain('S1, S2 have empty disks');
       expect(stdout).not.toContain('copying');
