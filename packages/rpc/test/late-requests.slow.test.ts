@@ -9,6 +9,7 @@ import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 const program = fileURLToPath(new URL('./late-requests-program.mjs', import.meta.url));
 const timeoutMs = 60_000;
 const hasGlibc = process.platform === 'linux' && spawnSync('getconf', ['GNU_LIBC_VERSION']).status === 0;
+// Skipped without glibc or a C compiler, because `noisyFree` is compiled here and wraps the `free` of glibc.
 const withCompiler = hasGlibc && spawnSync('cc', ['--version']).status === 0 ? test : test.skip;
 
 /** A `free` that fills small blocks with noise, as another thread does that is given the same memory. */

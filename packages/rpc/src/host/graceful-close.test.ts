@@ -22,7 +22,7 @@ async function connectWithRequest() {
   return { client, request, served, session: served[0]!.session as ServerHttp2Session };
 }
 
-test('a close refuses a request that is under way, lets an earlier one finish, and tells each caller', async () => {
+test('close() refuses a late request, lets an open request finish, and runs every callback', async () => {
   const { client, request, served, session } = await connectWithRequest();
   const late = client.request().on('error', () => {});
   const closes = [1, 2].map(() => new Promise<void>((resolve) => session.close(resolve)));
@@ -35,7 +35,7 @@ test('a close refuses a request that is under way, lets an earlier one finish, a
   expect(served).toHaveLength(1);
 });
 
-test('a close of a session that has just been destroyed tells its caller', async () => {
+test('close() runs its callback if the session has just been destroyed', async () => {
   const { request, session } = await connectWithRequest();
   request.on('error', () => {});
   session.destroy();
