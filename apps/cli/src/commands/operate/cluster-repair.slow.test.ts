@@ -56,6 +56,15 @@ async function cellsAt(id: string) {
   return cells;
 }
 
+async function untilRecovering(id: string) {
+  const connection = new ServerConnection(servers.addressOf(id));
+  try {
+    await until(async () => (await connection.registers.status()).recovering);
+  } finally {
+    connection.close();
+  }
+}
+
 describe('cluster repair', () => {
   test('counts, and then repairs, the overwritten, new, large and deleted keys of a server that was away', async () => {
     await client.registers.writeMany(['any/0', 'any/gone'].map((key) => ({ key, value: 'old' })));
@@ -196,7 +205,10 @@ describe('after the loss of most disks', () => {
         expect(applied.stdout).toContain('layout 1 is');
       }
       await stop('S1', 'S2');
-      for (const id of ['S1', 'S2']) await servers.start(id, { dataDirectory: path(`empty/${id}`) });
+      // Two empty disks that meet before either hears from S3 take a new cluster id, and the group is split instead.
+      await servers.start('S1', { dataDirectory: path('empty/S1') });
+      await untilRecovering('S1');
+      await servers.start('S2', { dataDirectory: path('empty/S2') });
       let stdout = '';
       await until(async () => {
         ({ stdout } = await synod('status'));
