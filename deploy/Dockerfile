@@ -1,5 +1,5 @@
 # In the repository's root: docker build -f deploy/Dockerfile -t synod .
-ARG NODE_VERSION=24
+ARG NODE_VERSION=26
 
 FROM node:${NODE_VERSION}-bookworm AS build
 WORKDIR /src

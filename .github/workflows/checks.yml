@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ['24', '20.19.0'] # the image's Node, and the oldest that is supported
+        node: ['26', '26.0.0'] # the image's Node, and the oldest that is supported
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -41,7 +41,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm test
       - name: Run the README's first program
@@ -78,7 +78,7 @@ jobs:
           fetch-depth: 0 # the released commits are built
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -108,7 +108,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged # the tests of full disks mount file systems
     strategy:
       fail-fast: false
@@ -133,7 +133,7 @@ jobs:
           fetch-depth: 0 # some clusters begin on the last release, which is built
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - name: Install the programs of the test of packet loss
         run: |

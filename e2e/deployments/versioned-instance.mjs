@@ -69,7 +69,7 @@ process.on('message', async (request) => {
   if (request === 'read') await replica.sync();
   const { version, divergence } = replica.status();
   process.send?.({ answered, counts, version, divergence });
-  if (request === 'stop') process.disconnect();
+  if (request === 'stop') process.disconnect?.();
 });
 await replica.submit('add', { sufficientVersion: 1 });
 answered.add++;

@@ -104,7 +104,7 @@ beforeAll(async () => {
 });
 
 withConda('it runs for a month on the oldest Node, in 128 MiB and without a warning (needs micromamba)', async () => {
-  await expectToServeQuietly([join(condaPrograms('nodejs=20.19'), 'node'), '--max-old-space-size=128'], 30);
+  await expectToServeQuietly([join(condaPrograms('nodejs=26.1'), 'node'), '--max-old-space-size=128'], 30);
 });
 
 withConda('it runs past several snapshots on the newest Node (needs micromamba)', async () => {

@@ -1,4 +1,4 @@
-// Runs the recipes for a replica on the newest Node, which has `node:sqlite`.
+// Runs the recipes for a replica on the newest Node.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,6 @@ function trial(name) {
   return JSON.parse(stdout);
 }
 
-// The recipes need a newer Node than the project does, and micromamba installs it.
 (hasMicromamba ? describe : describe.skip)('the recipe (needs micromamba)', () => {
   test(
     'for SQLite halts on a locked database, goes on after a restart, and reports a row that was changed by hand',

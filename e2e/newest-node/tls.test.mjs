@@ -52,8 +52,8 @@ test('the tests of TLS are found', () => {
   );
 
   test(
-    'servers start and use TLS on Node 22.4, which lacks some functions of Node 20.19',
-    () => expectToPass('nodejs=22.4', 'packages/server', ['src/tls.slow.test.ts']),
+    'servers start and use TLS on Node 26.1, the oldest supported one that conda-forge has',
+    () => expectToPass('nodejs=26.1', 'packages/server', ['src/tls.slow.test.ts']),
     timeoutMs,
   );
 });

@@ -20,7 +20,7 @@ const blockWith = (text) => blocks.find((code) => code.includes(text));
 // The page names faults of node-cron and @nestjs/schedule, so their versions are exact.
 const schedulers = ['node-cron@4.6.2', '@nestjs/schedule@6.1.3', 'cron@4.4.2', 'croner@11'];
 const nest = ['@nestjs/core@11', '@nestjs/common@11', 'reflect-metadata@0.2', 'rxjs@7'];
-const tools = ['typescript@5', '@types/node@22', '@sinonjs/fake-timers@15'];
+const tools = ['typescript@5', '@types/node@26', '@sinonjs/fake-timers@15'];
 
 /** The options of a new NestJS project, and `strict`. */
 const compilerOptions = {

@@ -115,7 +115,7 @@ async function open({ address, tls }, version, usesTls) {
   if (socket !== tcp) await once(socket, 'secureConnect');
   /** @type {Buffer[]} */
   const pieces = [];
-  socket.on('data', (piece) => pieces.push(piece));
+  socket.on('data', (/** @type {Buffer} */ piece) => pieces.push(piece));
   // The server may hang up at any time.
   for (const layer of [tcp, socket]) layer.on('error', () => {});
   return { tcp, socket, received: () => Buffer.concat(pieces) };

@@ -160,8 +160,7 @@ test('where the registry wants a second factor, a release fails without a termin
 });
 
 async function startVerdaccio(port) {
-  // Later versions need Node 22.
-  const home = await npmInstall(['verdaccio@6.8.0']);
+  const home = await npmInstall(['verdaccio@6.10.4']);
   const config = {
     storage: join(scratch, 'registry'),
     packages: { '@synod/*': { access: '$all', publish: '$all' } },

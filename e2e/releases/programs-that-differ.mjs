@@ -135,7 +135,7 @@ export const repairs = {
     {
       file: 'packages/kv/test/guest.slow.test.ts',
       // Its limits are those for Node 20. Later versions hold up to four more descriptors, and one more for each of two threads.
-      edits: [['ulimit -n ${mostFiles}', "ulimit -n ${mostFiles + (process.version.startsWith('v20.') ? 0 : 6)}"]],
+      edits: [['ulimit -n ${mostFiles}', 'ulimit -n ${mostFiles + 6}']],
     },
   ],
   df7de959: [

@@ -10,7 +10,7 @@ export const hasMicromamba = spawnSync('micromamba', ['--version']).status === 0
 /**
  * Installs a package into .nx/conda, unless it is there already. Without a version, this is the newest one.
  *
- * @param {string} spec such as `nodejs` or `nodejs=22`
+ * @param {string} spec such as `nodejs` or `nodejs=26.1`
  * @returns {string} the folder of its programs
  */
 export function condaPrograms(spec) {

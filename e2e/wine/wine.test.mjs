@@ -122,7 +122,8 @@ async function untilPrinted(program, isAwaited) {
   }, installTimeoutMs);
   afterAll(() => wine?.stop());
 
-  describe.each([20, 22])('on Node %i', (major) => {
+  // Not every mirror of conda-forge has a later Node for Windows.
+  describe.each([22])('on Node %i', (major) => {
     beforeAll(async () => {
       node = await wine.startNode(condaWindowsNode(major));
     }, installTimeoutMs);

@@ -9,11 +9,8 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const nx = join(root, 'node_modules', 'nx', 'dist', 'bin', 'nx.js');
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-// Node 21 and the first releases of 22 lack zlib.crc32.
-if (!(major > 22 || (major === 22 && minor >= 2) || (major === 20 && minor >= 19))) {
-  fail(`Synod needs Node 20.19, or 22.2 or newer; this is ${process.versions.node}.`);
-}
+const [major] = process.versions.node.split('.').map(Number);
+if (major < 26) fail(`Synod needs Node 26 or newer; this is ${process.versions.node}.`);
 
 // The lock file names every dependency of every workspace, so that a real `npm ci` also proves each change of it.
 const installed = { file: join(root, 'node_modules', '.synod-installed'), stamp: dependencyStamp };

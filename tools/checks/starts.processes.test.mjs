@@ -159,6 +159,6 @@ test('libraries and servers have no `import()` but the known ones', () => {
     'classic-level',
     'fs-native-extensions',
   ];
-  const late = ['save-backup.js', 'download.js', 'prom-client', '@grpc/reflection', 'gen/descriptors.js'];
+  const late = ['save-backup.js', 'download.js', '@prometheus-io/client', '@grpc/reflection', 'gen/descriptors.js'];
   expect(imported).toEqual(new Set([...ofStart, ...ofStartOrTakeover, ...ofGrpc, ...late]));
 });

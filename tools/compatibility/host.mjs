@@ -32,7 +32,7 @@ async function serve([module = '', servers = '']) {
   const { start } = await import(module);
   const running = new Map();
   for (const options of JSON.parse(servers)) running.set(options.id, await start(options));
-  process.on('message', async ({ id, method, argument }) => {
+  process.on('message', async (/** @type {any} */ { id, method, argument }) => {
     process.send?.({ result: await running.get(id)[method](argument) });
   });
   process.on('disconnect', () => process.exit());

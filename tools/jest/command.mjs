@@ -4,12 +4,6 @@ const config = fileURLToPath(new URL('./jest.config.mjs', import.meta.url));
 
 export const jest = fileURLToPath(import.meta.resolve('jest/bin/jest'));
 
-/**
- * V8 optimizes the same functions again for each test file, and most files end before that pays off. A larger budget
- * leaves only the hottest functions to the optimizer. Later versions of Node lack this flag.
- */
-const optimizeLater = process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [];
-
 export const nodeFlags = [
   // Tests are ES modules.
   '--experimental-vm-modules',
@@ -17,7 +11,6 @@ export const nodeFlags = [
   // Simulations make much short-lived garbage, and a larger young generation collects it less often.
   '--min-semi-space-size=32',
   '--max-semi-space-size=64',
-  ...optimizeLater,
 ];
 
 /** The arguments with which Jest runs over one folder. */

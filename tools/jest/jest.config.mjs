@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 const swc = (parser) => [
   fileURLToPath(new URL('./transform.mjs', import.meta.url)),
   {
-    jsc: { target: 'es2023', parser, transform: { react: { runtime: 'automatic' } } },
+    jsc: { target: 'es2024', parser, transform: { react: { runtime: 'automatic' } } },
     module: { type: 'es6' },
     sourceMaps: true, // inline maps would be parsed again for every test file
   },

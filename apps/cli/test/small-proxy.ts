@@ -39,7 +39,7 @@ export class SmallProxy {
       this.connections++;
       this.#sessions.add(session);
     });
-    this.#server.on('stream', (stream, headers) => this.#serve(stream, headers));
+    this.#server.on('stream', (stream: ServerHttp2Stream, headers) => this.#serve(stream, headers));
   }
 
   static async before(target: string): Promise<SmallProxy> {

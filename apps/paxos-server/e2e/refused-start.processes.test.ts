@@ -27,7 +27,7 @@ describe('a wrong option is refused in one line', () => {
   test.each([
     [['--colour'], "unknown option '--colour'"],
     [['--log-leve', 'info'], "unknown option '--log-leve' (Did you mean --log-level?)"],
-    [['now'], 'too many arguments. Expected 0 arguments but got 1.'],
+    [['now'], 'too many arguments. Expected 0 arguments but got 1: now.'],
     [
       ['--log-level', 'loud'],
       "option '--log-level <level>' argument 'loud' is invalid. Allowed choices are debug, info, warn, error, silent.",

@@ -35,7 +35,7 @@ tokens: "# tokens.yaml"
   expect(again(writeCluster(cluster))).toEqual(cluster);
 });
 
-test('every cluster is read back equal, whatever its names look like', () => {
+test('every cluster is read back equal, whatever its names look like', async () => {
   const name = fc
     .oneof(
       fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 }),
@@ -76,7 +76,7 @@ test('every cluster is read back equal, whatever its names look like', () => {
       maxLength: 5,
     }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(clusters, ({ id, servers, accounts }) => {
       const cluster = again(
         JSON.stringify({

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeLoop } from './loop.js';
 import type { Effects } from './machine.js';
 import { ScriptedNode, type Scripted } from './testing/scripted-node.js';
@@ -187,7 +187,7 @@ describe('order of release', () => {
   test('for any mixture of steps, turns and writes: answers come in step order, each after all earlier puts', async () => {
     const action = fc.constantFrom('put', 'read', 'turn', 'finish');
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { maxLength: 60 }), async (actions) => {
+      fc.property(fc.array(action, { maxLength: 60 }), async (actions) => {
         const node = await new ScriptedNode().open();
         const answers: { operation: number; allDurable: boolean }[] = [];
         let puts = 0;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareNatural } from './natural-order.js';
 
 test('digits compare as numbers: S2 stands before S10', () => {
@@ -31,8 +31,8 @@ const name = fc.oneof(
 );
 const sign = (a: string, b: string): number => Math.sign(compareNatural(a, b));
 
-test('is a total order: antisymmetric, and only equal names compare equal', () => {
-  fc.assert(
+test('is a total order: antisymmetric, and only equal names compare equal', async () => {
+  await fc.assert(
     fc.property(name, name, (a, b) => {
       assert.equal(sign(a, b) + sign(b, a), 0);
       assert.equal(compareNatural(a, b) === 0, a === b);
@@ -41,8 +41,8 @@ test('is a total order: antisymmetric, and only equal names compare equal', () =
   );
 });
 
-test('is transitive', () => {
-  fc.assert(
+test('is transitive', async () => {
+  await fc.assert(
     fc.property(fc.tuple(name, name, name), (names) => {
       const [a, b, c] = names.sort(compareNatural);
       assert.ok(sign(a, b) <= 0);
@@ -53,7 +53,7 @@ test('is transitive', () => {
   );
 });
 
-test('is the order of runs, digits as numbers and the rest as text: hashes of blocks rest on it', () => {
+test('is the order of runs, digits as numbers and the rest as text: hashes of blocks rest on it', async () => {
   const order = <T>(a: T, b: T): number => Number(a > b) - Number(a < b);
   const byRuns = (a: string, b: string): number => {
     const [left, right] = [a.match(/\d+|\D+/g) ?? [], b.match(/\d+|\D+/g) ?? []];
@@ -62,7 +62,7 @@ test('is the order of runs, digits as numbers and the rest as text: hashes of bl
     });
     return orders.find(Boolean) ?? (order(left.length, right.length) || order(a, b));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, name, (both, a, b) => sign(both + a, both + b) === byRuns(both + a, both + b)),
     { numRuns: 20_000 },
   );

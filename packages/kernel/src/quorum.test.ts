@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Quorum, quorumSize } from './quorum.js';
 
 describe('quorum size', () => {
@@ -14,8 +14,8 @@ describe('quorum size', () => {
     expect(quorumSize(members)).toBe(size);
   });
 
-  test('any two quorums of one membership share a member, and no smaller size would do', () => {
-    fc.assert(
+  test('any two quorums of one membership share a member, and no smaller size would do', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1000 }), (members) => {
         const size = quorumSize(members);
         expect(2 * size).toBeGreaterThan(members);

@@ -36,7 +36,6 @@ test.each(['remote', 'memory', 'disk', 'disk after memory', 'owner'])(
   },
 );
 
-// On Node 20, that is what `ulimit -n 64` leaves to a program with ten files of its own.
 test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'cluster'])(
   'a store opens with 36 free descriptors: %s',
   async (kind) => {
@@ -55,8 +54,8 @@ test.each(['memory', 'disk', 'disk threads', 'owner', 'worker', 'remote', 'clust
     const server = needsServer ? await openKv({ dataDirectory, shared: true, client: address }) : undefined;
     // An owner's backup needs gRPC and the HTTP gateway, for which this limit leaves no room.
     const backsUp = kind !== 'owner';
-    // A store starts one or two disk threads, as timing has it. After Node 20, Node takes one more descriptor for each.
-    const forNodesThreads = kind === 'disk threads' && !process.version.startsWith('v20.') ? 2 : 0;
+    // A store starts one or two disk threads, as timing has it. Node takes one more descriptor for each.
+    const forNodesThreads = kind === 'disk threads' ? 2 : 0;
     try {
       expect(await run('low-limit', kind, { options, backsUp, freeDescriptors: 36 + forNodesThreads })).toBe('done');
     } finally {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkBySearch } from './check-by-search.js';
 import { checkUniqueWrites } from './check-unique-writes.js';
 import { checkHistory } from './index.js';
@@ -40,9 +40,9 @@ describe('on small histories of any kind', () => {
   test.each([
     ['unique writes', true, 6000],
     ['repeated writes', false, 4000],
-  ])('%s: zones, search and brute force agree', (_, uniqueWrites, numRuns) => {
+  ])('%s: zones, search and brute force agree', async (_, uniqueWrites, numRuns) => {
     let violated = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary({ uniqueWrites, maxLength: 6 }), (operations) => {
         const expected = bruteForce(operations, null);
         assert.equal(checkHistory(operations).verdict, expected ? 'linearizable' : 'violated');
@@ -60,8 +60,8 @@ describe('on small histories of any kind', () => {
   test.each([
     ['unique writes', true],
     ['repeated writes', false],
-  ])('%s: a counterexample is violated itself, and nothing can be left out of it', (_, uniqueWrites) => {
-    fc.assert(
+  ])('%s: a counterexample is violated itself, and nothing can be left out of it', async (_, uniqueWrites) => {
+    await fc.assert(
       fc.property(arbitrary({ uniqueWrites, maxLength: 7 }), (operations) => {
         const counterexample = checkHistory(operations).keys[0]?.counterexample?.operations;
         if (!counterexample) return;
@@ -79,8 +79,8 @@ describe('on small histories of any kind', () => {
     );
   });
 
-  test('unique writes: no part of the history with fewer operations is violated', () => {
-    fc.assert(
+  test('unique writes: no part of the history with fewer operations is violated', async () => {
+    await fc.assert(
       fc.property(arbitrary({ uniqueWrites: true, maxLength: 7 }), (operations) => {
         const counterexample = checkHistory(operations).keys[0]?.counterexample?.operations;
         if (!counterexample) return;
@@ -97,8 +97,8 @@ describe('on histories that follow a hidden order', () => {
   test.each([
     ['unique writes', true],
     ['repeated writes', false],
-  ])('%s: they pass', (_, uniqueWrites) => {
-    fc.assert(
+  ])('%s: they pass', async (_, uniqueWrites) => {
+    await fc.assert(
       fc.property(linearizable({ uniqueWrites, maxLength: 60 }), (operations) => {
         assert.equal(checkHistory(operations).verdict, 'linearizable');
         assert.equal(bySearch(operations), true);
@@ -126,9 +126,9 @@ describe('on histories that follow a hidden order', () => {
       'a write that failed after all',
       (all) => all.flatMap((it, i) => (isRead(all, it) ? [all.with(i, { ...it, outcome: 'fail', end: 9999 })] : [])),
     ],
-  ])('one change is found: %s', (_, change) => {
+  ])('one change is found: %s', async (_, change) => {
     let changed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(linearizable({ uniqueWrites: true, maxLength: 30 }), fc.nat(), (operations, which) => {
         const changes = change(operations);
         if (changes.length === 0) return;

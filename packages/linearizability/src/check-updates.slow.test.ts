@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import * as fc from 'fast-check';
 import { bruteForce } from '../test/brute-force.js';
 import { concurrentUpdates, smallUpdates } from '../test/random-history.js';
 import { checkHistory, type Operation } from './index.js';
@@ -28,9 +28,9 @@ describe.each([
     smallUpdates(['read', 'write', 'cas', 'append', 'append'], ['a', 'b', 'ab', 'aa', '']),
   ],
 ])('small random histories with %s', (_, histories) => {
-  test('the verdict is that of brute force, and a counterexample holds the reads that prove it', () => {
+  test('the verdict is that of brute force, and a counterexample holds the reads that prove it', async () => {
     let violated = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (operations) => {
         const { verdict, counterexample } = checkHistory(operations, { initial: null }).keys[0]!;
         assert.equal(verdict, bruteForce(operations, null) ? 'linearizable' : 'violated');
@@ -136,7 +136,10 @@ describe.each([
   ['cas on unique values', { update: 'cas', values: Infinity, clients: 10, unknown: 0.03 }],
   ['appends', { update: 'append', values: Infinity, clients: 20, unknown: 0.01 }],
 ] as const)('1,000 concurrent operations with %s', (_, options) => {
-  const history = concurrentUpdates({ ...options, seed, length: 1000 });
+  let history: Operation[];
+  beforeAll(async () => {
+    history = await concurrentUpdates({ ...options, seed, length: 1000 });
+  });
 
   test('pass within the default limit', () => {
     expect(checkHistory(history).verdict).toBe('linearizable');

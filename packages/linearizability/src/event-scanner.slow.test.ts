@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { packEvent, readEvent, readObject } from './event.js';
 import { EventScanner } from './event-scanner.js';
 import { SpelledWords } from './spelled-words.js';
@@ -27,15 +27,15 @@ const event = fc
   .map(([plain, tag]) => ({ ...plain, tag: plain.type === 'ok' ? tag : undefined }));
 
 describe('a line', () => {
-  test('as Synod records it is read as JSON would be', () => {
+  test('as Synod records it is read as JSON would be', async () => {
     const whole = fc.property(event, (one) => {
       const line = JSON.stringify(one);
       expect(scan(line)).toEqual(asJson(line));
     });
-    fc.assert(whole, { seed: 1, numRuns: 2_000 });
+    await fc.assert(whole, { seed: 1, numRuns: 2_000 });
   });
 
-  test('that is changed in any place is read as JSON would be, or left to it', () => {
+  test('that is changed in any place is read as JSON would be, or left to it', async () => {
     const bytes = fc.constantFrom(...'0123456789"\\,:{}[] abn-.eé\u2028'.split(''));
     const changed = fc.property(event, fc.nat(), fc.nat(2), bytes, (one, at, removed, put) => {
       const line = JSON.stringify(one);
@@ -44,7 +44,7 @@ describe('a line', () => {
       const found = scan(other);
       if (found !== undefined) expect(found).toEqual(asJson(other));
     });
-    fc.assert(changed, { seed: 2, numRuns: 20_000 });
+    await fc.assert(changed, { seed: 2, numRuns: 20_000 });
   });
 
   test.each([

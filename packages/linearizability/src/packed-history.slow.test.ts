@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findViolation, type Tagged } from './check-tags.js';
 import { checkHistory, checkTags, HistoryReader, type Operation } from './index.js';
 import { PackedHistory } from './packed-history.js';
@@ -20,7 +20,7 @@ function read(operations: readonly Operation[]): PackedHistory {
   return reader.endPacked();
 }
 
-test('keys that hold the same values are each decided as if it were alone', () => {
+test('keys that hold the same values are each decided as if it were alone', async () => {
   const one = arbitrary({ uniqueWrites: true, maxLength: 4 });
   const property = fc.property(fc.array(one, { minLength: 2, maxLength: 4 }), (registers) => {
     const alone = registers.map((operations) => checkHistory(operations).verdict);
@@ -28,14 +28,14 @@ test('keys that hold the same values are each decided as if it were alone', () =
     const packed = read(all.map((it, process) => ({ ...it, process })));
     expect(checkHistory(packed).keys.map(({ verdict }) => verdict)).toEqual(alone);
   });
-  fc.assert(property, { seed, numRuns: 2000 });
+  await fc.assert(property, { seed, numRuns: 2000 });
 });
 
-test('what was read is unpacked as it was written', () => {
+test('what was read is unpacked as it was written', async () => {
   const property = fc.property(arbitrary({ uniqueWrites: false, maxLength: 40 }), (operations) => {
     expect(read(operations).unpack()).toEqual(operations);
   });
-  fc.assert(property, { seed, numRuns: 200 });
+  await fc.assert(property, { seed, numRuns: 200 });
 });
 
 test('times that are one number once they are rounded still order operations', () => {
@@ -49,7 +49,7 @@ test('times that are one number once they are rounded still order operations', (
   expect(checkTags(packed).violations).toHaveLength(1);
 });
 
-test('tags are acquitted exactly if no violation can be shown', () => {
+test('tags are acquitted exactly if no violation can be shown', async () => {
   const operation = fc.record({
     f: fc.constantFrom('read' as const, 'read' as const, 'write' as const),
     tag: fc.tuple(fc.nat(2), fc.constantFrom('S2', 'S10')),
@@ -69,7 +69,7 @@ test('tags are acquitted exactly if no violation can be shown', () => {
     assert.equal(hasPassed, findViolation(operations) === undefined);
     if (hasPassed) passed++;
   });
-  fc.assert(property, { seed, numRuns });
+  await fc.assert(property, { seed, numRuns });
   expect(passed).toBeGreaterThan(numRuns / 10);
   expect(passed).toBeLessThan(numRuns * 0.9);
 });

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PlacedSet } from './placed-set.js';
 
-test('sets have one text exactly if they are equal, whatever was added and taken back to make them', () => {
+test('sets have one text exactly if they are equal, whatever was added and taken back to make them', async () => {
   const texts = new Map<string, string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(7), { maxLength: 20 }), (toggles) => {
       const placed = new PlacedSet();
       const expected = new Set<number>();

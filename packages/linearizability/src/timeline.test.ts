@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { drawTimeline } from './index.js';
 import { precedes } from './operation.js';
 import { parseOperations } from '../test/parse-operations.js';
@@ -31,8 +31,8 @@ test('nothing is nothing', () => {
   expect(drawTimeline([])).toBe('');
 });
 
-test('operations overlap in the picture exactly if neither precedes the other', () => {
-  fc.assert(
+test('operations overlap in the picture exactly if neither precedes the other', async () => {
+  await fc.assert(
     fc.property(arbitrary({ uniqueWrites: false, maxLength: 6 }), (operations) => {
       const rows = drawTimeline(operations).split('\n');
       const bars = rows.map((row) => ({

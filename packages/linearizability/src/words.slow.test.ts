@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Value } from './operation.js';
 import { SpelledWords } from './spelled-words.js';
 import { noWord, Words } from './words.js';
@@ -7,16 +7,19 @@ import { noWord, Words } from './words.js';
 const lookAlikes: Value[] = [null, 'null', 1, '1', '"1', '"1"', true, 'true', '', '"', '\ud800', '\ufffd', 'é', '\\'];
 const value = fc.oneof(fc.constantFrom(...lookAlikes), fc.string({ unit: 'binary' }), fc.string(), fc.integer());
 
-test.each([Words, SpelledWords])('values have one word exactly if they are the same, and come back: %p', (Kind) => {
-  const property = fc.property(fc.array(value, { maxLength: 300, size: 'max' }), (values) => {
-    const words = new Kind();
-    const numbered = values.map((one) => words.of(one));
-    expect(numbered.map((word) => words.value(word))).toEqual(values);
-    expect(values.map((one) => words.of(one))).toEqual(numbered);
-    expect(new Set(numbered).size).toBe(new Set(values).size);
-  });
-  fc.assert(property, { seed: 3, numRuns: 200 });
-});
+test.each([Words, SpelledWords])(
+  'values have one word exactly if they are the same, and come back: %p',
+  async (Kind) => {
+    const property = fc.property(fc.array(value, { maxLength: 300, size: 'max' }), (values) => {
+      const words = new Kind();
+      const numbered = values.map((one) => words.of(one));
+      expect(numbered.map((word) => words.value(word))).toEqual(values);
+      expect(values.map((one) => words.of(one))).toEqual(numbered);
+      expect(new Set(numbered).size).toBe(new Set(values).size);
+    });
+    await fc.assert(property, { seed: 3, numRuns: 200 });
+  },
+);
 
 test('null is no word, and the empty text is one', () => {
   const words = new SpelledWords();

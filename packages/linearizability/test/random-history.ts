@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation, Value } from '../src/operation.js';
 
 /** Histories of one register that follow a hidden order, with overlaps, failures and unknown outcomes. */
@@ -85,17 +85,17 @@ export function smallUpdates(functions: readonly Operation['f'][], written: read
 }
 
 /** A linearizable history of about `clients` operations at a time. `unknown`: the share of unknown outcomes, half of which took effect. */
-export function concurrentUpdates(options: {
+export async function concurrentUpdates(options: {
   readonly update: 'cas' | 'append';
   readonly values: number;
   readonly clients: number;
   readonly unknown: number;
   readonly length: number;
   readonly seed: number;
-}): Operation[] {
+}): Promise<Operation[]> {
   const { update, values, clients, unknown, length, seed } = options;
   const chance = fc.noBias(fc.nat(9999)).map((n) => n / 10_000);
-  const draws = fc.sample(fc.tuple(chance, chance, chance, chance, chance), { seed, numRuns: length });
+  const draws = await fc.sample(fc.tuple(chance, chance, chance, chance, chance), { seed, numRuns: length });
   const states: Value[] = [null];
   return draws.map(([kind, luck, pick, before, after], i): Operation => {
     const state = states.at(-1)!;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { Metrics, PROMETHEUS_CONTENT_TYPE } from './index.js';
 
 let now: number;

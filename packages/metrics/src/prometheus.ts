@@ -1,5 +1,5 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
-import type { Metric } from 'prom-client';
+import type { Metric } from '@prometheus-io/client';
 import type { Times } from './times.js';
 
 type Labels = Readonly<Record<string, string>>;
@@ -31,7 +31,7 @@ type Sum = Pick<Times, 'count' | 'totalMs'>;
 
 type Timed = readonly { readonly times: Times; readonly labels?: Labels }[];
 
-/** That of prom-client's registries. */
+/** That of the Prometheus client's registries. */
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** The upper bounds of every histogram's buckets, in seconds. */
@@ -39,13 +39,13 @@ const buckets = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.0
 
 /**
  * Formats metrics for Prometheus. The registry lives for one scrape: counting stays free of Prometheus, and nothing is
- * shared with other users of prom-client in the process.
+ * shared with other users of the Prometheus client in the process.
  */
 export async function prometheusText(server: NodeId, families: readonly MetricFamily[]): Promise<string> {
-  const { Registry } = await import('prom-client'); // a hundred modules, for servers that are scraped
+  const { Registry } = await import('@prometheus-io/client'); // a hundred modules, for servers that are scraped
   const registry = new Registry();
   registry.setDefaultLabels({ server });
-  // prom-client's own histograms and summaries cannot be set to counts that were kept elsewhere.
+  // The client's own histograms and summaries cannot be set to counts that were kept elsewhere.
   for (const family of families) registry.registerMetric({ ...family, get: () => family } as unknown as Metric);
   return registry.metrics();
 }

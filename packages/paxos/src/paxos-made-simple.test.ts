@@ -1,7 +1,7 @@
 // One test for each requirement of Leslie Lamport, "Paxos Made Simple" (2001), as far as it speaks of behaviour.
 import { describe, expect, test } from '@jest/globals';
 import { Effects, quorumSize, type NodeId } from '@synod/kernel';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Acceptor } from './acceptor/acceptor.js';
 import { Attempt } from './proposer/attempt.js';
 import { makeBlock, type Block } from './block.js';
@@ -82,13 +82,13 @@ class Instance {
 }
 
 describe('section 2.1, the problem', () => {
-  test('only a single value is chosen, in any order of messages', () => {
+  test('only a single value is chosen, in any order of messages', async () => {
     const step = fc.oneof(
       { weight: 1, arbitrary: fc.record({ prepare: fc.constantFrom('S1', 'S2', 'S3') }) },
       { weight: 12, arbitrary: fc.record({ choice: fc.nat(1000), again: fc.boolean() }) },
     );
     let chosen = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(3, 4, 5), fc.array(step, { minLength: 60, maxLength: 200 }), (acceptors, steps) => {
         const instance = new Instance(acceptors);
         instance.prepare('S1');

@@ -42,17 +42,22 @@ export interface LogProtocol<T> {
      */
     | { readonly type: 'replace'; readonly change: Change };
   result:
-    /**
-     * The value is committed in the block at `height`. If this server learned of it from a snapshot, the block may be a
-     * lower one.
-     */
-    | { readonly type: 'appended'; readonly height: number; readonly sequence: number }
-    | { readonly type: 'blocks'; readonly height: number; readonly blocks: readonly Block<T>[] }
-    /** No block above `height` had been committed when `sync` was called. */
-    | { readonly type: 'synced'; readonly height: number }
-    /** `ready`: this server's disk is admitted, and has not been replaced. `linked`: peers whose links are up. */
-    | { readonly type: 'status'; readonly height: number; readonly ready: boolean; readonly linked: readonly NodeId[] }
-    | ReplaceResult;
+      /**
+       * The value is committed in the block at `height`. If this server learned of it from a snapshot, the block may be a
+       * lower one.
+       */
+      | { readonly type: 'appended'; readonly height: number; readonly sequence: number }
+      | { readonly type: 'blocks'; readonly height: number; readonly blocks: readonly Block<T>[] }
+      /** No block above `height` had been committed when `sync` was called. */
+      | { readonly type: 'synced'; readonly height: number }
+      /** `ready`: this server's disk is admitted, and has not been replaced. `linked`: peers whose links are up. */
+      | {
+          readonly type: 'status';
+          readonly height: number;
+          readonly ready: boolean;
+          readonly linked: readonly NodeId[];
+        }
+      | ReplaceResult;
   message: PaxosMessage<T>;
   record: PaxosRecord<T>;
 }

@@ -18,7 +18,7 @@ export function warnOfHttp2Abort(
   if (compareNatural(nghttp2, fixedNghttp2) >= 0 || host.isLoopback) return;
   const message =
     `listening on ${host.address} with Node ${node}, whose nghttp2 ${nghttp2} lets malformed HTTP/2 frames abort the ` +
-    `process (CVE-2026-27135). Use a Node with nghttp2 ${fixedNghttp2} or newer, such as the latest Node 24, or let ` +
+    `process (CVE-2026-27135). Use a Node with nghttp2 ${fixedNghttp2} or newer, such as the latest Node 26, or let ` +
     'only trusted hosts reach its ports';
   events.add('warn', 'node-vulnerable', message, { nghttp2 });
 }

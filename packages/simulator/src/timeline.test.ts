@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Timeline } from './timeline.js';
 
 function runAll(timeline: Timeline): void {
   while (timeline.advance(Infinity));
 }
 
-test('events happen in order of time, those of one instant in the order in which they were scheduled', () => {
-  fc.assert(
+test('events happen in order of time, those of one instant in the order in which they were scheduled', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20)), (times) => {
       const timeline = new Timeline();
       const happened: { time: number; index: number }[] = [];

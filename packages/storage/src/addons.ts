@@ -31,7 +31,7 @@ function howToDeploy(name: string): string {
 function howToGetLevelForMusl(): string {
   if (process.arch === 'x64') return 'Set LIBC=musl in the environment, so that it takes its binary for musl';
   return (
-    'It has a binary for musl only on x64. Use an image with glibc, such as node:22-slim, ' +
+    'It has a binary for musl only on x64. Use an image with glibc, such as node:26-slim, ' +
     'or compile it with `npm_config_build_from_source=true npm rebuild classic-level`'
   );
 }
@@ -71,7 +71,7 @@ export interface FileLocks {
 
 /**
  * Loads the addon for file locks. Rejects with `MissingAddon`, which can happen even where LevelDB works, as on musl,
- * 32-bit Linux and Deno. Beware when upgrading: its version 1.6.0 crashes Node 20.
+ * 32-bit Linux and Deno.
  */
 export async function loadFileLocks(): Promise<FileLocks> {
   const name = 'fs-native-extensions';

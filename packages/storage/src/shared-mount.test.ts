@@ -14,7 +14,7 @@ jest.unstable_mockModule('node:fs/promises', () => ({
   ...fs,
   statfs: async () => (type instanceof Error ? Promise.reject(type) : { type }),
   realpath: async (path: string) => path,
-  readFile: async (path: string, encoding?: 'latin1') =>
+  readFile: async (path: string, encoding: 'latin1' | null = null) =>
     path === '/proc/self/mountinfo' ? mountinfo : fs.readFile(path, encoding),
 }));
 const { sharedMountOf, warnOfSharedMount } = await import('./shared-mount.js');

@@ -14,6 +14,6 @@ export function resolve(specifier, context, next) {
 export async function load(url, context, next) {
   if (!url.endsWith('.ts')) return next(url, context);
   const source = await readFile(new URL(url), 'utf8');
-  const { code } = await transform(source, { jsc: { target: 'es2023', parser: { syntax: 'typescript' } } });
+  const { code } = await transform(source, { jsc: { target: 'es2024', parser: { syntax: 'typescript' } } });
   return { format: 'module', source: code, shortCircuit: true };
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { argMin, hashOf } from './index.js';
 import { lesser } from './arg-min.js';
 import { golden } from '../test/golden.js';
@@ -10,8 +10,8 @@ test.each(golden)('%s [%d, %d) → %d, %d', (name, low, high, x, hash) => {
   expect(hashOf(name, x)).toBe(hash);
 });
 
-test('the hash is the first 8 bytes, big-endian, of the SHA-256 of name, space and decimal x', () => {
-  fc.assert(
+test('the hash is the first 8 bytes, big-endian, of the SHA-256 of name, space and decimal x', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (name, x) => {
       expect(hashOf(name, x)).toBe(createHash('sha256').update(`${name} ${x}`, 'utf8').digest().readBigUInt64BE());
     }),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { ByteWriter } from '@synod/kernel';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeToken, encodeToken, type TokenValue } from './index.js';
 
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -16,8 +16,8 @@ const written: fc.Arbitrary<TokenValue> = fc.record({
 });
 const corrupt = expect.objectContaining({ code: 'corrupt' }) as unknown as Error;
 
-test('what is written is read back', () => {
-  fc.assert(fc.property(written, (value) => expect(decodeToken(encodeToken(value))).toEqual(value)));
+test('what is written is read back', async () => {
+  await fc.assert(fc.property(written, (value) => expect(decodeToken(encodeToken(value))).toEqual(value)));
   expect(decodeToken(encodeToken({ kind: 'created' }))).toEqual({ kind: 'created' });
 });
 
@@ -28,8 +28,8 @@ test('the form is pinned: what is on disks must stay readable', () => {
 });
 
 describe('corrupt:', () => {
-  test('bytes that end early or go on', () => {
-    fc.assert(
+  test('bytes that end early or go on', async () => {
+    await fc.assert(
       fc.property(written, fc.nat(), (value, at) => {
         const bytes = encodeToken(value);
         expect(() => decodeToken(bytes.subarray(0, at % bytes.length))).toThrow(corrupt);

@@ -1,23 +1,21 @@
-import { expect, jest, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { Box, Text } from 'ink';
 import { cleanup, render } from 'ink-testing-library';
 import { FixedText } from './fixed-text.js';
 
-test('Ink remembers the text of a Text, but not that of a FixedText', () => {
-  // Ink keeps its measurements to itself, so watch what is put into any map.
-  const set = jest.spyOn(Map.prototype, 'set');
+test('a FixedText takes the room that it is given, whatever Ink would measure, and does not wrap', () => {
   const app = render(
-    <Box flexDirection="column">
-      <Text>block 1</Text>
-      <FixedText width={7} height={1}>
+    <Box>
+      <FixedText width={9} height={1}>
+        block 1
+      </FixedText>
+      <Text>|</Text>
+      <FixedText width={3} height={1}>
         block 2
       </FixedText>
     </Box>,
   );
-  const keys = set.mock.calls.map(([key]) => key as unknown);
-  set.mockRestore();
-  expect(app.lastFrame()).toBe('block 1\nblock 2');
+  const frame = app.lastFrame();
   cleanup();
-  expect(keys).toContain('block 1');
-  expect(keys).not.toContain('block 2');
+  expect(frame).toBe('block 1  |block 2');
 });

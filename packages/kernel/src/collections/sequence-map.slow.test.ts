@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SequenceMap } from './sequence-map.js';
 
-test('holds what a Map would, in the same order, however far numbers leap and however long one stays', () => {
+test('holds what a Map would, in the same order, however far numbers leap and however long one stays', async () => {
   const leap = fc.constantFrom(1, 1, 1, 2, 15, 16, 17, 8191, 8192, 2 ** 32);
   const move = fc.tuple(fc.constantFrom('add', 'add', 'add', 'take', 'take', 'clear'), leap, fc.nat());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { minLength: 30, maxLength: 60 }), (moves) => {
       const map = new SequenceMap<object>();
       const model = new Map<number, object>();

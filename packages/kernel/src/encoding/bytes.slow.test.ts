@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { SynodError } from '../errors.js';
 import { InvariantError } from '../invariant.js';
@@ -57,8 +57,10 @@ const failure = (run: () => unknown): unknown => {
 };
 
 describe('round trips', () => {
-  test('whatever is written is read back, in any mixture', () => {
-    fc.assert(fc.property(fc.array(field), (fields) => expect(read(fields, write(fields))).toEqual(fields.map(plain))));
+  test('whatever is written is read back, in any mixture', async () => {
+    await fc.assert(
+      fc.property(fc.array(field), (fields) => expect(read(fields, write(fields))).toEqual(fields.map(plain))),
+    );
   });
 
   test.each([0, 127, 128, 16_383, 16_384, 2 ** 32, 2 ** 53 - 1])('number %d', (value) => {
@@ -74,8 +76,8 @@ describe('round trips', () => {
     expect(new ByteReader(new ByteWriter().text(value).finish()).text()).toBe(value);
   });
 
-  test('a number is written alike as number and as uint64', () => {
-    fc.assert(
+  test('a number is written alike as number and as uint64', async () => {
+    await fc.assert(
       fc.property(number, (value) => {
         expect(new ByteWriter().uint64(BigInt(value)).finish()).toEqual(new ByteWriter().number(value).finish());
       }),
@@ -117,8 +119,8 @@ describe('round trips', () => {
 });
 
 describe('damaged bytes', () => {
-  test('bytes that end early are corrupt, wherever they are cut', () => {
-    fc.assert(
+  test('bytes that end early are corrupt, wherever they are cut', async () => {
+    await fc.assert(
       fc.property(fc.array(field, { minLength: 1 }), fc.nat(), (fields, at) => {
         const bytes = write(fields);
         expect(failure(() => read(fields, bytes.subarray(0, at % bytes.length)))).toEqual(corrupt);
@@ -126,8 +128,8 @@ describe('damaged bytes', () => {
     );
   });
 
-  test('arbitrary bytes are read or refused as corrupt, and what is read is written back alike', () => {
-    fc.assert(
+  test('arbitrary bytes are read or refused as corrupt, and what is read is written back alike', async () => {
+    await fc.assert(
       fc.property(
         fc.array(field, { minLength: 1, maxLength: 4 }),
         fc.uint8Array({ maxLength: 40 }),

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StringInterner } from './string-interner.js';
 
-test('every text is read as it was written, whatever was read before', () => {
+test('every text is read as it was written, whatever was read before', async () => {
   const stringInterner = new StringInterner();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.string(), fc.string({ unit: 'grapheme', maxLength: 100 }))), (written) => {
       for (const text of [...written, ...written]) {
         const bytes = Buffer.from(`before${text}after`);

@@ -85,7 +85,7 @@ describeOnLinux('over named pipes', () => {
     await owner.close();
     const overheard: Buffer[] = [];
     const strangers = oldNames.map((name) =>
-      createServer((connection) => connection.on('data', (chunk) => overheard.push(chunk))).listen(`\0${name}`),
+      createServer((connection) => connection.on('data', (chunk: Buffer) => overheard.push(chunk))).listen(`\0${name}`),
     );
     try {
       await Promise.all(strangers.map((stranger) => once(stranger, 'listening')));

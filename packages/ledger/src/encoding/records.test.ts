@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { ByteWriter } from '@synod/kernel';
 import { encoded } from '@synod/kernel/testing';
 import { makeBlock } from '@synod/paxos';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { maxAmount } from '../checks.js';
 import { ledgerRecordCodec, type LedgerRecord } from './records.js';
 import { transferCodec } from '../transfer.js';
@@ -35,16 +35,16 @@ const anyRecord: fc.Arbitrary<LedgerRecord> = fc.oneof(
 );
 
 describe('the ledger record codec', () => {
-  test('reads back what it wrote, of the ledger and of Paxos', () => {
-    fc.assert(
+  test('reads back what it wrote, of the ledger and of Paxos', async () => {
+    await fc.assert(
       fc.property(anyRecord, (record) => {
         expect(ledgerRecordCodec.decode('', encoded(ledgerRecordCodec, record))).toEqual(record);
       }),
     );
   });
 
-  test('refuses every record that is cut short', () => {
-    fc.assert(
+  test('refuses every record that is cut short', async () => {
+    await fc.assert(
       fc.property(anyRecord, fc.nat(), (record, at) => {
         const bytes = encoded(ledgerRecordCodec, record);
         expect(() => ledgerRecordCodec.decode('', bytes.subarray(0, at % bytes.length))).toThrow(

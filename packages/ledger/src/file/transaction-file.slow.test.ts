@@ -441,7 +441,7 @@ describe('large files', () => {
   });
 });
 
-test('whatever is written in any of its forms is read back', () => {
+test('whatever is written in any of its forms is read back', async () => {
   const name = fc.constantFrom(...servers);
   const transfer = fc
     .record({ from: name, to: name, amount: fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }) })
@@ -461,7 +461,7 @@ test('whatever is written in any of its forms is read back', () => {
     separator: fc.constantFrom(',', ';'),
   });
 
-  fc.assert(
+  await fc.assert(
     fc.property(file, ({ sets, end, separator }) => {
       const rows = sets.flatMap(({ live, transfers, repeat, flat, quoted, lower, print }, index) => {
         const cell = (text: string) => (quoted ? `"${text}"` : text);

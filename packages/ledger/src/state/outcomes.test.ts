@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { Effects } from '@synod/kernel';
 import { encoded } from '@synod/kernel/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Outcomes } from './outcomes.js';
 import type { LedgerProtocol } from '../protocol.js';
 import { ledgerRecordCodec } from '../encoding/records.js';
@@ -37,7 +37,7 @@ function home() {
 const upTo = (length: number) => Array.from({ length }, (_, i) => i + 1);
 
 describe('outcomes', () => {
-  test('are found by account and id as in a map, whatever the ids, across steps and restarts', () => {
+  test('are found by account and id as in a map, whatever the ids, across steps and restarts', async () => {
     const id = fc.tuple(
       fc.constantFrom('', 'c', 'c+', 'c/', '💶'),
       fc.constantFrom('0', '1', '01', '24', '25', '99', '1x', '💶'),
@@ -56,7 +56,7 @@ describe('outcomes', () => {
         if (restarts) restart();
       }
     });
-    fc.assert(property, { seed: 37 });
+    await fc.assert(property, { seed: 37 });
   });
 
   test('of a client that counts share the documented keys, 25 each', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { transfer } from '../../test/lone-home.js';
 import { Waiting } from './waiting.js';
 
@@ -30,8 +30,8 @@ describe('Waiting', () => {
     expect(() => waiting.shift('S2')).toThrow('a transfer of S2 waits');
   });
 
-  test('is a queue, whatever the order of pushes and shifts', () => {
-    fc.assert(
+  test('is a queue, whatever the order of pushes and shifts', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 3000 }), { maxLength: 6 }), (bursts) => {
         const waiting = new Waiting<{ transfer: ReturnType<typeof transfer> }>();
         let pushed = 0;
@@ -52,8 +52,8 @@ describe('Waiting', () => {
     );
   });
 
-  test('keeps the order of the others, whoever leaves from wherever', () => {
-    fc.assert(
+  test('keeps the order of the others, whoever leaves from wherever', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(39), { maxLength: 300 }), (ids) => {
         const waiting = new Waiting<{ transfer: ReturnType<typeof transfer> }>();
         let model: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { ByteWriter } from '@synod/kernel';
 import { encoded } from '@synod/kernel/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { liveKeys, nodeOfKey, paxosKeys, type PaxosRecord } from './records.js';
 import { paxosRecordCodec } from '../replicated-log.js';
 import { textCodec } from '../../test/text-codec.js';
@@ -27,8 +27,8 @@ const record: fc.Arbitrary<PaxosRecord<string>> = fc.oneof(
   fc.record({ kind: kind('missing'), from: number, to: number, hash: text }),
 );
 
-test('every record read back is the record that was written', () => {
-  fc.assert(
+test('every record read back is the record that was written', async () => {
+  await fc.assert(
     fc.property(record, (written) => {
       expect(codec.decode('any', encoded(codec, written))).toEqual(written);
     }),
@@ -36,8 +36,8 @@ test('every record read back is the record that was written', () => {
   );
 });
 
-test('bytes that end early or late are corrupt, never another record', () => {
-  fc.assert(
+test('bytes that end early or late are corrupt, never another record', async () => {
+  await fc.assert(
     fc.property(record, fc.nat(), (written, at) => {
       const bytes = encoded(codec, written);
       expect(() => codec.decode('any', bytes.subarray(0, at % bytes.length))).toThrow('stored record is damaged');
@@ -51,8 +51,8 @@ test('an unknown kind is corrupt', () => {
   expect(() => codec.decode('any', new ByteWriter().number(99).finish())).toThrow('unknown kind');
 });
 
-test('keys: numbers in order, names recovered, all but blocks read at start', () => {
-  fc.assert(
+test('keys: numbers in order, names recovered, all but blocks read at start', async () => {
+  await fc.assert(
     fc.property(number, number, (a, b) => {
       expect(paxosKeys.entry(a) < paxosKeys.entry(b)).toBe(a < b);
       expect(paxosKeys.block(a) < paxosKeys.block(b)).toBe(a < b);

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Effects } from '@synod/kernel';
 import { encoded } from '@synod/kernel/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LocalLog } from './local-log.js';
 import { entriesOf, sequenceOfKey, type EntryRecord } from '../encoding/records.js';
 import { paxosRecordCodec, type LogProtocol } from '../replicated-log.js';
@@ -55,9 +55,9 @@ test('entries of one moment share a record, as long as they are few and small', 
   expect(stored.runs.map(({ entries }) => entries.length)).toEqual([3, 64, 6, 2, 1]);
 });
 
-test('the disk holds exactly the log, wherever blocks and restarts cut its runs', () => {
+test('the disk holds exactly the log, wherever blocks and restarts cut its runs', async () => {
   const move = fc.tuple(fc.constantFrom('append', 'commit', 'restart'), fc.nat(6), fc.nat(1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { minLength: 20, maxLength: 40 }), (moves) => {
       const stored = new LogOnDisk();
       let now = 0;

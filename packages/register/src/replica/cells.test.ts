@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareTimestamps } from '../timestamp.js';
 import { Cells } from './cells.js';
 
@@ -15,8 +15,8 @@ const arbitraryCells = fc.uniqueArray(fc.tuple(fc.constantFrom(...keys), arbitra
   selector: ([, { counter }]) => counter,
 });
 
-test('what is kept last under a key is there, whatever it is: every byte, empty or a tombstone', () => {
-  fc.assert(
+test('what is kept last under a key is there, whatever it is: every byte, empty or a tombstone', async () => {
+  await fc.assert(
     fc.property(arbitraryCells, (drawn) => {
       const kept = drawn.toSorted(([, a], [, b]) => compareTimestamps(a, b));
       const cells = new Cells();

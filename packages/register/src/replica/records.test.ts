@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { encoded } from '@synod/kernel/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   liveKeys,
   nameInKey,
@@ -39,8 +39,8 @@ const anyRecord: fc.Arbitrary<RegisterRecord> = fc.oneof(
 const bytesOf = (record: RegisterRecord): Uint8Array => encoded(registerRecordCodec, record);
 
 describe('records', () => {
-  test('come back from storage as they went', () => {
-    fc.assert(
+  test('come back from storage as they went', async () => {
+    await fc.assert(
       fc.property(anyRecord, (record) => expect(registerRecordCodec.decode('', bytesOf(record))).toEqual(record)),
     );
   });
@@ -50,9 +50,9 @@ describe('records', () => {
     expect(registerRecordCodec.decode('', Uint8Array.of(0, 1, 97, 1, 98, 1))).toEqual(record);
   });
 
-  test('of cells name their own life, whichever was written before', () => {
+  test('of cells name their own life, whichever was written before', async () => {
     const incarnationOf = { writer: fc.constantFrom('S1', 'S2'), incarnation: fc.constantFrom('i1', 'i2') };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.record(incarnationOf)), (lives) => {
         for (const { writer, incarnation } of lives) {
           const record = { kind: 'cell' as const, set: 1, counter: 1, writer, incarnation, value: undefined };
@@ -93,9 +93,9 @@ describe('records', () => {
   });
 });
 
-test('a key of storage that is remembered is that of its register, whichever others had its place', () => {
+test('a key of storage that is remembered is that of its register, whichever others had its place', async () => {
   const asked = fc.tuple(fc.constantFrom('', 'a', 'b', 'ü/~'), fc.constantFrom(0, 1, 16_384, 2 ** 31));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(asked), (all) => {
       for (const [key, place] of all) expect(rememberedCellKey(key, place)).toBe(registerKeys.cell(key));
     }),

@@ -1,6 +1,6 @@
 import { DefaultDeserializer, DefaultSerializer, serialize } from 'node:v8';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readPrelude, writePrelude, type Primitive } from './prelude.js';
 
 const anyUnits = fc.array(fc.nat(0xffff)).map((units) => String.fromCharCode(...units));
@@ -20,23 +20,23 @@ function writtenByV8(...values: unknown[]): Buffer {
   return serializer.releaseBuffer();
 }
 
-test('V8 reads every prelude, as the releases up to 0.5.0 do', () => {
+test('V8 reads every prelude, as the releases up to 0.5.0 do', async () => {
   const property = fc.property(results, version, (map, tag) => {
     const deserializer = new DefaultDeserializer(writePrelude({ results: map, version: tag, library: undefined }));
     deserializer.readHeader();
     expect([...(deserializer.readValue() as Map<string, Primitive>)]).toEqual([...map]);
     expect([deserializer.readValue(), deserializer.readValue()]).toEqual([tag, undefined]);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
-test('every prelude that V8 has written is read', () => {
+test('every prelude that V8 has written is read', async () => {
   const property = fc.property(results, version, (map, tag) => {
     const prelude = readPrelude(writtenByV8(map, tag, '{"height":7}'));
     expect([...prelude.results]).toEqual([...map]);
     expect([prelude.version, prelude.library]).toEqual([tag, { height: 7 }]);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
 test('the bytes are those of version 15', () => {

@@ -52,7 +52,7 @@ async function setUp(behaviours: readonly Behaviour[], settings: Settings = {}) 
   const server = createServer({ settings });
   const remaining = [answer, ...behaviours];
   let streams = 0;
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     streams++;
     stream.on('error', () => {}).resume();
     (remaining.shift() ?? answer)(stream, server);

@@ -1,5 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Heartbeat, PeerServiceService, type LinkRequest } from '../gen/synod/peer/v1/peer.js';
 import { peerLink } from './link-frames.js';
 import { FieldReader } from './protobuf-fields.js';
@@ -11,13 +11,13 @@ const fragmentOf = (bytes: number, last = false, number = 0): LinkRequest => ({
 
 afterEach(() => void jest.restoreAllMocks());
 
-test('a fragment has the bytes of the generated code, and is read as that reads it', () => {
+test('a fragment has the bytes of the generated code, and is read as that reads it', async () => {
   const property = fc.property(fc.nat(20_000), fc.boolean(), fc.maxSafeNat(), (bytes, last, number) => {
     const encoded = generated.requestSerialize(fragmentOf(bytes, last, number));
     expect(peerLink.requestSerialize(fragmentOf(bytes, last, number)).equals(encoded)).toBe(true);
     expect(peerLink.requestDeserialize(encoded)).toEqual(generated.requestDeserialize(encoded));
   });
-  fc.assert(property, { seed: 1, numRuns: 30, examples: [[0, false, 0]] });
+  await fc.assert(property, { seed: 1, numRuns: 30, examples: [[0, false, 0]] });
 });
 
 test('neither a fragment nor a heartbeat is tried as a frame first', () => {

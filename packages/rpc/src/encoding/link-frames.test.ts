@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PeerServiceService, type LinkRequest } from '../gen/synod/peer/v1/peer.js';
 import { peerLink as byHand } from './link-frames.js';
 
@@ -15,8 +15,8 @@ const frames = fc
   .record({ messages: fc.array(bytes, { maxLength: 20 }), number }, { noNullPrototype: true })
   .map((value): LinkRequest => ({ content: { $case: 'frame', value } }));
 
-test('a frame is written to the same bytes as by generated code, and read to the same', () => {
-  fc.assert(
+test('a frame is written to the same bytes as by generated code, and read to the same', async () => {
+  await fc.assert(
     fc.property(frames, (frame) => {
       const written = byHand.requestSerialize(frame);
       expect(written.equals(generated.requestSerialize(frame))).toBe(true);

@@ -67,7 +67,7 @@ export class Gateway {
     const open = (client: Socket | Http2Session, socket: Socket, closed: () => void): void => {
       const [near, far] = streamPair();
       listener.prependOnceListener('session', (session: Http2Session) => actFor(session, socket));
-      accept!.call(listener, far);
+      accept!.call(listener, far as Socket);
       const session = connect('http://localhost', { createConnection: () => near, maxSessionMemory: 128 });
       sessions.set(client, session.on('error', () => {}).once('close', closed));
       far.once('close', () => near.push(null));

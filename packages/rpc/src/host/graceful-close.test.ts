@@ -12,7 +12,7 @@ async function connectWithRequest() {
   const served: ServerHttp2Stream[] = [];
   const server = createServer()
     .on('session', sendGoawayBeforeClose)
-    .on('stream', (stream) => served.push(stream));
+    .on('stream', (stream: ServerHttp2Stream) => served.push(stream));
   keep({ close: () => void server.close() });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`).on('error', () => {});

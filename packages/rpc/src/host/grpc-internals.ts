@@ -14,7 +14,7 @@ export function listenersOf(server: Server): SocketServer[] {
 
 /**
  * Node closes a connection whose client cancels over 1,000 calls in a burst, or 33 a second, and etcd's clients cancel a
- * watch for each lock. Call this before the bind. Node 20 ignores these options.
+ * watch for each lock. Call this before the bind.
  */
 export function allowManyCancellations(server: Server): void {
   const { commonServerOptions = {} } = server as unknown as { readonly commonServerOptions?: object };

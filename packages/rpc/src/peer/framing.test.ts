@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LinkRequest } from '../gen/synod/peer/v1/peer.js';
 import { pack, packNumber, Reassembly } from './framing.js';
 
@@ -15,8 +15,8 @@ function unpack(requests: readonly LinkRequest[]): Buffer[] {
   });
 }
 
-test('what is packed is unpacked, in order, whatever its length', () => {
-  fc.assert(
+test('what is packed is unpacked, in order, whatever its length', async () => {
+  await fc.assert(
     fc.property(messages, (sent) => {
       const requests = pack(sent, frameBytes, 7).map(({ request }) =>
         LinkRequest.decode(LinkRequest.encode(request).finish()),
@@ -27,8 +27,8 @@ test('what is packed is unpacked, in order, whatever its length', () => {
   );
 });
 
-test('no request is longer than a frame and what protobuf puts around it', () => {
-  fc.assert(
+test('no request is longer than a frame and what protobuf puts around it', async () => {
+  await fc.assert(
     fc.property(messages, (sent) => {
       for (const { request, bytes } of pack(sent, frameBytes, Number.MAX_SAFE_INTEGER)) {
         expect(bytes).toBeLessThanOrEqual(frameBytes);

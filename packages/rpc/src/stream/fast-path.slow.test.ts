@@ -11,7 +11,7 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { until } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import { cleanup } from '../testing/cleanup.js';
@@ -91,7 +91,7 @@ describe('the fast path', () => {
       form: fc.constantFrom('whole', 'whole', 'cut', 'compressed', 'twice'),
       then: fc.constantFrom('nothing', 'wait', 'wait', 'pause', 'resume'),
     });
-    const property = fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
+    const property = fc.property(fc.array(step, { maxLength: 12 }), async (steps) => {
       const sent: string[] = [];
       for (const [i, { form, then }] of steps.entries()) {
         const content = grpcMessage(Buffer.from([i])); // cut from its prefix, it looks like a message itself

@@ -1,9 +1,6 @@
 import { Duplex } from 'node:stream';
 
-/**
- * The two ends of a connection in memory, without backpressure. It stands in for `stream.duplexPair`, which Node 22
- * lacks before 22.6.
- */
+/** The two ends of a connection in memory. Unlike those of `stream.duplexPair`, they have no backpressure. */
 export function streamPair(): [Duplex, Duplex] {
   const endTowards = (other: 0 | 1): Duplex =>
     new Duplex({

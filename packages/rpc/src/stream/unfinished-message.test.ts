@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UnfinishedMessage } from './unfinished-message.js';
 
 /** A message of so many bytes, as gRPC frames it. */
@@ -10,9 +10,9 @@ function framed(length: number): Buffer {
   return bytes;
 }
 
-test('whole messages leave nothing, however they are cut into pieces', () => {
+test('whole messages leave nothing, however they are cut into pieces', async () => {
   const lengths = fc.array(fc.oneof(fc.nat(3), fc.nat(600)), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1 }), (messages, pieces) => {
       const stream = Buffer.concat(messages.map(framed));
       const ends = messages.map(

@@ -1,4 +1,4 @@
-import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate, type KeyObject } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, TLSSocket } from 'node:tls';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
@@ -19,7 +19,8 @@ const keep = cleanup(afterEach);
 const day = 86_400_000;
 const future = { notBefore: Date.UTC(2049, 0, 1), notAfter: Date.UTC(2049, 6, 1) };
 const expired = { notBefore: Date.now() - 2 * day, notAfter: Date.now() - day };
-const ec = (namedCurve = 'P-256') => generateKeyPairSync('ec', { namedCurve });
+const ec = (namedCurve = 'P-256'): { publicKey: KeyObject; privateKey: KeyObject } =>
+  generateKeyPairSync('ec', { namedCurve });
 
 let authorities = 0;
 function authority(content: Partial<CertificateContent> = {}, keys = ec(), parent?: Issuer): Issuer {

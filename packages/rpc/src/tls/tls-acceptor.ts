@@ -1,4 +1,4 @@
-import { createServer as createHttp2Server, type ServerHttp2Session } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Server as Listener, Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
@@ -160,7 +160,7 @@ export class TlsAcceptor {
     this.#barrier
       .guardServer(createHttp2Server({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 100 } }))
       .on('session', (session: ServerHttp2Session) => setTimeout(() => session.close(), refusalMs).unref())
-      .on('stream', (stream, request) => {
+      .on('stream', (stream: ServerHttp2Stream, request) => {
         stream.on('error', () => {}).resume();
         if (isGrpc(request)) return stream.respond(headers, { endStream: true });
         stream.respond({ ':status': 401, 'content-type': 'application/json' });

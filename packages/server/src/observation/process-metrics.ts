@@ -1,5 +1,5 @@
-// Metrics of the whole process, read at each scrape. prom-client's default metrics would also start a timer and an
-// observer of the garbage collector, which run between scrapes.
+// Metrics of the whole process, read at each scrape. The Prometheus client's default metrics would also start a timer
+// and an observer of the garbage collector, which run between scrapes.
 import { readdirSync, readFileSync } from 'node:fs';
 import { ownBuild } from '@synod/kernel/internal/build-info';
 import type { MetricFamily } from '@synod/metrics';

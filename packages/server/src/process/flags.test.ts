@@ -53,7 +53,7 @@ test.each([
     [...required, '--log-files', '0'],
     "option '--log-files <count>' argument '0' is invalid. Expected a whole number of at least 1.",
   ],
-  [[...required, 'now'], 'too many arguments. Expected 0 arguments but got 1.'],
+  [[...required, 'now'], 'too many arguments. Expected 0 arguments but got 1: now.'],
 ])('%j is refused in one line', (argv, message) => {
   expect(() => parseFlags<Own>(argv, command)).toThrow(expect.objectContaining({ code: 'config', message }));
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Failure } from '@synod/rpc/internal/gen/synod/common/v1/failure';
 import { SessionRequest, SessionResponse } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { ledgerSession } from './ledger-session-frames.js';
@@ -49,15 +49,15 @@ function agreeWith<T>(
   write: (frame: T) => Buffer,
   read: (bytes: Buffer) => T,
 ): void {
-  test('have the bytes of generated code, and come back as they were', () => {
+  test('have the bytes of generated code, and come back as they were', async () => {
     const property = fc.property(frames, (frame) => {
       expect(write(frame).toString('hex')).toBe(Buffer.from(generated.encode(frame).finish()).toString('hex'));
       expect(read(write(frame))).toEqual(frame);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
-  test('that are cut short or flipped are read, or refused, as generated code does', () => {
+  test('that are cut short or flipped are read, or refused, as generated code does', async () => {
     const property = fc.property(frames, fc.nat(), fc.nat(255), (frame, place, flip) => {
       const bytes = write(frame);
       const at = place % bytes.length;
@@ -66,7 +66,7 @@ function agreeWith<T>(
         expect(orRefused(() => read(damaged))).toEqual(orRefused(() => generated.decode(damaged)));
       }
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { transferCodec, type Transfer } from '@synod/ledger';
 import { hasItsHash, makeBlock, noBallot, type Ballot, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Message } from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
 import { packBlock, packLog, unpackBlock } from './packed-blocks.js';
 import { paxosMessageCodec } from './paxos-message-codec.js';
@@ -101,8 +101,8 @@ const message: fc.Arbitrary<PaxosMessage<Transfer>> = fc.oneof(
 
 const seed = 20_240_601;
 
-test('every message comes back as it was', () => {
-  fc.assert(
+test('every message comes back as it was', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(paxosMessageCodec.decode(paxosMessageCodec.encode(sent))).toEqual(sent);
     }),
@@ -110,8 +110,8 @@ test('every message comes back as it was', () => {
   );
 });
 
-test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else (large)', () => {
-  fc.assert(
+test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else (large)', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat(255), (sent, position, flip) => {
       const bytes = paxosMessageCodec.encode(sent);
       const at = position % bytes.length;

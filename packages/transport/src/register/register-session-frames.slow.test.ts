@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   RegisterServiceService,
   SessionRequest,
@@ -206,8 +206,8 @@ describe.each(sides)('$name', (side) => {
     if (!isDeepStrictEqual(found, expected)) expect({ bytes, found }).toStrictEqual({ bytes, found: expected });
   };
 
-  test('are the same bytes as those of generated code (large)', () => {
-    fc.assert(
+  test('are the same bytes as those of generated code (large)', async () => {
+    await fc.assert(
       fc.property(side.written, ({ expected, found }) => {
         expect(found.equals(expected)).toBe(true);
       }),
@@ -215,19 +215,20 @@ describe.each(sides)('$name', (side) => {
     );
   });
 
-  test('are read as generated code reads them', () => {
-    fc.assert(fc.property(side.any, isReadAlike), { seed, numRuns: 3_000 });
+  test('are read as generated code reads them', async () => {
+    await fc.assert(fc.property(side.any, isReadAlike), { seed, numRuns: 3_000 });
   });
 
-  test('as nearly all are, are read without generated code', () => {
-    const frames = fc.sample(side.usual, { seed, numRuns: 1_000 });
+  test('as nearly all are, are read without generated code', async () => {
+    const frames = await fc.sample(side.usual, { seed, numRuns: 1_000 });
     const decode = jest.spyOn(side.decoder, 'decode');
     for (const frame of frames) side.find(frame);
     expect(decode).not.toHaveBeenCalled();
   });
 
-  test('that are cut short or have a flipped bit mean what generated code makes of them (large)', () => {
-    for (const frame of fc.sample(side.any, { seed, numRuns: 300 }).filter(({ length }) => length < 100)) {
+  test('that are cut short or have a flipped bit mean what generated code makes of them (large)', async () => {
+    const frames = await fc.sample(side.any, { seed, numRuns: 300 });
+    for (const frame of frames.filter(({ length }) => length < 100)) {
       for (let at = 0; at < frame.length; at++) {
         isReadAlike(frame.subarray(0, at));
         for (let bit = 1; bit < 0x100; bit *= 2) {

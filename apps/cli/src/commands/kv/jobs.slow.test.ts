@@ -3,7 +3,7 @@ import { cp, rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { defineJob, openKv, runOnce, scheduleJob, type FullKv, type JobContext } from '@synod/kv';
@@ -404,7 +404,7 @@ describe('--metrics', () => {
     const names = fc.constantFrom<string[]>([], [], [], ['a'], ['b'], ['c'], ['migration-'], ['typo']);
     const flags = fc.constantFrom<string[]>([], ['--max-age', '1h'], ['--max-waiting', '0'], ['--limit', '1']);
     const verdicts = new Set<boolean>();
-    const agrees = fc.asyncProperty(histories, names, flags, async (history, name, flag) => {
+    const agrees = fc.property(histories, names, flags, async (history, name, flag) => {
       await kv.delete('run-once/', { prefix: true });
       for (const step of history) await steps[step]();
       const passes = async (...words: string[]) => (await jobs(...words, '--check', ...flag)).code === exitCodes.done;

@@ -37,7 +37,7 @@ const answerAsProxy: Behaviour = (stream) => {
 async function transportTo(behaviour: Behaviour) {
   const server = createServer();
   const remaining = [answerAsProxy, behaviour];
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
     remaining.shift()!(stream, server);
   });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { until } from '@synod/kernel/testing';
@@ -86,7 +86,7 @@ async function openStream(transport: FrameTransport) {
   return { ...(await transport.open(echo.path, listener)), received, ends };
 }
 
-test('frames are the same however their bytes are cut into chunks', () => {
+test('frames are the same however their bytes are cut into chunks', async () => {
   const payload = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
   const frame = fc.record({ kind: fc.nat(255), call: fc.nat(2 ** 32 - 1), payload });
   const property = fc.property(fc.array(frame), fc.array(fc.integer({ min: 1, max: 60 })), (frames, lengths) => {
@@ -99,7 +99,7 @@ test('frames are the same however their bytes are cut into chunks', () => {
     }
     expect([read, reader.unfinishedBytes]).toEqual([frames, 0]);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('a paused call holds no more than its window, delays no other call, and loses nothing', async () => {
