@@ -42,12 +42,15 @@ export async function joinModules(folder) {
       if (warning.code !== 'EMPTY_BUNDLE') throw new Error(warning.message);
     },
   });
-  const wholes = wholeChunks[basename(folder)] ?? [];
+  const wholes = (wholeChunks[basename(folder)] ?? []).map((name) => join(dist, 'modules', `${name}.js`));
   await build.write({
     dir: dist,
     // Names must not change with the content: a process may import a chunk after a deploy has replaced the package.
     chunkFileNames: 'chunks/[name].js',
-    manualChunks: Object.fromEntries(wholes.map((name) => [basename(name), [join(dist, 'modules', `${name}.js`)]])),
+    manualChunks(module, { getModuleInfo }) {
+      const whole = wholes.find((first) => modulesLoadedBy(first, getModuleInfo).has(module));
+      return whole === undefined ? undefined : basename(whole, '.js');
+    },
     minifyInternalExports: false,
     hoistTransitiveImports: false,
     generatedCode: 'es2015',
@@ -55,6 +58,14 @@ export async function joinModules(folder) {
     sourcemapExcludeSources: true,
   });
   await build.close();
+}
+
+/** @param {string} first @param {import('rollup').GetModuleInfo} infoOf */
+function modulesLoadedBy(first, infoOf) {
+  const modules = new Set([first]);
+  // The loop also visits what it adds.
+  for (const module of modules) infoOf(module)?.importedIds.forEach((imported) => modules.add(imported));
+  return modules;
 }
 
 /**
