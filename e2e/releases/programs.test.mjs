@@ -12,9 +12,10 @@ import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 import { jest, nodeFlags } from '../../tools/jest/command.mjs';
 import jestConfig from '../../tools/jest/jest.config.mjs';
 import { namesOf } from '../../tools/jest/suites.mjs';
+import { buildRelease } from './build.mjs';
 import { compileErrors, differences, repairs } from './programs-that-differ.mjs';
 import { extractPublicTests } from './public-tests.mjs';
-import { releases } from './releases.mjs';
+import { builtReleases, releases } from './releases.mjs';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const tsc = join(repository, 'node_modules/typescript/bin/tsc');
@@ -55,6 +56,7 @@ describe.each(releases.toReversed())('what was written for %s', (release) => {
     tests = extractPublicTests(root, projects);
     examples = await extractExamples(root, ['.', ...projects]);
     linkToToday(root, projects);
+    linkOwnLibraries(root, release);
   }, limitMs);
 
   afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -63,7 +65,13 @@ describe.each(releases.toReversed())('what was written for %s', (release) => {
     'compiles: the README examples and the tests of the public API',
     async () => {
       const files = [...examples.map(({ file }) => file), ...tests];
-      const compilerOptions = { composite: false, declaration: false, declarationMap: false, customConditions: [] };
+      const compilerOptions = {
+        composite: false,
+        declaration: false,
+        declarationMap: false,
+        customConditions: [],
+        typeRoots: ['own-types'],
+      };
       writeFileSync(
         join(root, 'tsconfig.json'),
         JSON.stringify({ extends: './tsconfig.base.json', compilerOptions, files, include: [] }),
@@ -164,6 +172,21 @@ function linkToToday(root, projects) {
     rmSync(join(root, project, 'bin'), { recursive: true });
     symlinkSync(join(repository, project, 'bin'), join(root, project, 'bin'));
   }
+}
+
+/**
+ * The tests keep the versions of other libraries for which they were written, where today's differ in their API. A
+ * release that is not built takes them from the next one that is.
+ */
+function linkOwnLibraries(root, release) {
+  const built = releases.slice(releases.indexOf(release)).find((later) => builtReleases.includes(later));
+  const ownModules = join(buildRelease(built), 'node_modules');
+  for (const parent of ['packages', 'apps']) {
+    const modules = join(root, parent, 'node_modules');
+    mkdirSync(modules);
+    for (const library of ['fast-check', 'prom-client']) symlinkSync(join(ownModules, library), join(modules, library));
+  }
+  symlinkSync(join(ownModules, '@types'), join(root, 'own-types'));
 }
 
 /** Up to 0.3.0, the root's example is one server of three, which prints a number and keeps running. Returns the numbers, sorted. */
