@@ -73,7 +73,9 @@ describe('in a project with React 19.0.0', () => {
   let project;
   let pty;
   beforeAll(async () => {
-    project = await npmInstall(['--save-exact', 'react@19.0.0', tarball]);
+    // npm saves the range ^19.0.0, within which a later install may raise React, and so break the project's react-dom.
+    project = await npmInstall(['react@19.0.0']);
+    await run('npm', ['install', tarball, '--prefer-offline', '--no-audit', '--no-fund'], project);
   });
   afterEach(() => pty.kill());
 

@@ -5,7 +5,7 @@ import { drawApp } from '../dist/draw-app.js';
 import { rowsOf } from '../dist/layout/region.js';
 
 const size = { columns: 80, rows: 23 };
-const stdout = new Writable({ write: (_data, _encoding, done) => done() });
+const stdout = Object.assign(new Writable({ write: (_data, _encoding, done) => done() }), { columns: 80, rows: 24 });
 let frame = 0;
 let notify = () => {};
 const display = {
@@ -31,7 +31,7 @@ async function heapAfter(frames) {
 }
 
 const frames = 1_500;
-const app = drawApp(display, { stdout, size, env: {}, onError: console.error });
+const app = drawApp(display, { stdout, env: {}, onError: console.error });
 const before = await heapAfter(300);
 const after = await heapAfter(frames);
 app.unmount();

@@ -11,8 +11,6 @@ export class InkScreen {
   readonly frames: string[] = [];
   readonly #stdout = Object.assign(new PassThrough(), {
     columns: 0,
-    // Without this, Ink would ask the system for the size of the terminal.
-    rows: 24,
     write: (frame: string) => this.frames.push(frame),
   });
   readonly #listeners = new Set<() => void>();
@@ -31,7 +29,7 @@ export class InkScreen {
       layout: () => this.#layout,
     };
     const app = createElement(App, { session: session as Display, theme: { isColoured } });
-    this.#ink = render(app, { stdout: this.#stdout, debug: true, patchConsole: false });
+    this.#ink = render(app, { stdout: this.#stdout as never, debug: true, patchConsole: false });
   }
 
   get lines(): string[] {

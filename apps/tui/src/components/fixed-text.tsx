@@ -9,7 +9,7 @@ interface FixedTextProps {
 /**
  * Ink's `Text`, with a given size. Use it for all text.
  *
- * Ink measures each `Text` again when it changes, and remembers thousands of them, although the layout knows their sizes.
+ * Ink 6 remembers every text that it has measured for as long as the process lives, so a counter in a `Text` is a leak.
  * Yoga does not measure a leaf whose width and height are both given. `Text` has no such props, so this uses the
  * element behind it, which is not public. `fixed-text.test.tsx` fails if an upgrade of Ink breaks that.
  */
