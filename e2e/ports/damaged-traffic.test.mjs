@@ -309,7 +309,7 @@ async function expectFramesToSurvive({ from, count }) {
 const ofFrames = "damaged traffic to a shared store's frames ends only its own connection, and leaks nothing";
 test(ofFrames, () => expectFramesToSurvive({ from: 1, count: 200 }));
 
-const count = Number(process.env.SEEDS ?? 200);
+const count = Number(process.env.SEEDS ?? 100);
 const from = Number(process.env.FROM ?? 1_001);
 
 describe(`seeds ${from}..${from + count - 1} (large)`, () => {

@@ -26,7 +26,7 @@ const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository
 // The roots come first, because Jest would take a pattern that follows them for one more.
 const options = [...roots, ...jestArguments(process.cwd())];
 // These tests spend much of their time waiting for servers, and on two cores Jest would start only one worker.
-if (['slow', ...tiers.gate].includes(suite) && suite !== 'guests') options.push('--maxWorkers=3');
+if (['slow', 'browser', ...tiers.gate].includes(suite) && suite !== 'guests') options.push('--maxWorkers=3');
 // The first three run beside `slow`, which takes longer than all of them together. A guest keeps one processor busy.
 if (['compatibility', 'e2e', 'tooling', 'guests'].includes(suite)) options.push('--maxWorkers=2');
 if (suite === 'guests') options.push('--maxConcurrency=2');

@@ -10,9 +10,9 @@ import { repository } from '../build/shipped.mjs';
 export const tiers = {
   quick: ['test'],
   ci: ['slow', 'compatibility', 'e2e', 'readme', 'ports', 'tooling'],
-  gate: 'network programs torture browser processes large mutants install guests releases'.split(' '),
+  gate: 'network programs torture processes large mutants install guests releases'.split(' '),
   nightly: `disks benchmarks publish toolchains next newest-node long-runs month deployments kubernetes proxies pm2
-    dashboard wine workflow fresh-clone`.split(/\s+/),
+    dashboard wine workflow fresh-clone browser`.split(/\s+/),
   search: ['seeds'],
 };
 

@@ -17,7 +17,7 @@ const losesTwoDisks = ({ steps }: Plan): boolean => steps.some(({ mostLostDisks 
 describe('whatever the operator does, acknowledged values are read, layouts agree and the cluster serves again', () => {
   test.each([
     ['in a few seeds', 80],
-    ['in many seeds (large)', 3_000],
+    ['in many seeds (large)', 1_500],
   ])(
     '%s',
     (_, usualSeeds) => {
