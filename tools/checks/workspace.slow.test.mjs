@@ -18,7 +18,7 @@ test('what is generated from proto/ is there before anything builds, lints or ty
   expect(restsOnWire.map(({ id }) => id)).toEqual(
     expect.arrayContaining(['@synod/transport:build', '@synod/client:lint', '@synod/cli:typecheck']),
   );
-  const waitsFor = (task) => tasks.dependencies[task];
+  const waitsFor = (task) => tasks.dependencies[task].map(({ id }) => id);
   const early = restsOnWire.filter(({ id }) => !reachable(id, waitsFor).includes('proto:build'));
   expect(early.map(({ id }) => id)).toEqual([]);
 });
