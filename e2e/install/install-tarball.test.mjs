@@ -69,13 +69,18 @@ test("beside React 18 and legacy-peer-deps, the manual's remedy repairs the term
   }
 });
 
+test('a project keeps React 19.2 although its range allows a later one, which its react-dom would refuse', async () => {
+  const project = await npmInstall(['react@19.2.0']);
+  await run('npm', ['install', tarball, '--prefer-offline', '--no-audit', '--no-fund'], project);
+  const { version } = JSON.parse(readFileSync(join(project, 'node_modules/react/package.json'), 'utf8'));
+  expect(version).toBe('19.2.0');
+});
+
 describe('in a project with React 19.0.0', () => {
   let project;
   let pty;
   beforeAll(async () => {
-    // npm saves the range ^19.0.0, within which a later install may raise React, and so break the project's react-dom.
-    project = await npmInstall(['react@19.0.0']);
-    await run('npm', ['install', tarball, '--prefer-offline', '--no-audit', '--no-fund'], project);
+    project = await npmInstall(['--save-exact', 'react@19.0.0', tarball]);
   });
   afterEach(() => pty.kill());
 
