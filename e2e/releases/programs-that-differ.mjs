@@ -126,12 +126,28 @@ const usesPublicErrors = {
 };
 
 /**
+ * On Node 26, a thread reserves 400 MiB with glibc's arena, also under those releases, and timing decides how many start.
+ * With V8's default room for code, a thread would reserve 780 MiB.
+ */
+const boundsEachThread = {
+  file: 'packages/kv/test/guest-programs.mjs',
+  edits: [
+    ["async 'address-space'() {", "async 'address-space'() { let threads = 0; process.on('worker', () => threads++);"],
+    ['addedMiB < 400', 'addedMiB < 750 * threads'],
+  ],
+};
+
+/**
  * Faults of released tests themselves, which are repaired before they run. Each edit replaces a text that occurs once.
  *
  * @type {Record<string, { file: string, edits: string[][] }[]>}
  */
 export const repairs = {
+  d2890315: [boundsEachThread],
+  bf7976a1: [boundsEachThread],
+  '59ee8f70': [boundsEachThread],
   '2d04e986': [
+    boundsEachThread,
     {
       file: 'packages/kv/test/guest.slow.test.ts',
       // Its limits are those for Node 20. Later versions hold up to four more descriptors, and one more for each of two threads.

@@ -120,6 +120,9 @@ const programs = {
   },
 
   async 'address-space'() {
+    // A store starts one or two disk threads, as timing has it.
+    let threads = 0;
+    process.on('worker', () => threads++);
     const reservedMiB = () => Number(/VmSize:\s*(\d+)/.exec(fs.readFileSync('/proc/self/status', 'utf8'))[1]) / 1024;
     const first = await open({ dataDirectory: join(directory, 'first') });
     await first.put('key', 'value');
@@ -127,7 +130,8 @@ const programs = {
     const kv = await open({ dataDirectory, diskIo: 'async' });
     await kv.put('key', 'value');
     const addedMiB = reservedMiB() - before;
-    assert.ok(addedMiB < 400, `the disk threads have reserved ${addedMiB} MiB`);
+    // V8 takes about 330 MiB for any thread. Its default room for the thread's code would alone reach this bound.
+    assert.ok(addedMiB < 512 * threads, `${threads} disk threads have reserved ${addedMiB} MiB`);
     await Promise.all([first.close(), kv.close()]);
   },
 };
