@@ -71,6 +71,14 @@ describeOnLinux('a process without the addon', () => {
     expect(worker.warned).toEqual(['SYNOD_WEAK_LOCK']);
   });
 
+  test('takes the weaker lock on a Node that would crash if it loaded the addon', async () => {
+    const olderNodeApi = 'data:text/javascript,Object.defineProperty(process.versions, "napi", { value: "9" })';
+    const worker = await place.start({ ...withAddon, execArgv: ['--import', olderNodeApi] });
+    await worker.ask('open', { dataDirectory: place.dataDirectory });
+    expect(await areLocked('store')).toEqual([true]);
+    expect(worker.warned).toEqual(['SYNOD_WEAK_LOCK']);
+  });
+
   test('stays the owner although it has dropped its locks by copying the directory', async () => {
     const owner = await place.open(withoutAddon);
     await owner.ask('copy', { from: place.dataDirectory, to: join(place.root, 'copy') });

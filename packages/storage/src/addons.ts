@@ -69,6 +69,9 @@ export interface FileLocks {
   unlock(descriptor: number, offset?: number, length?: number): void;
 }
 
+/** The version of Node-API for which fs-native-extensions is built. Node has it from 22.14 on. */
+const nodeApiOfFileLocks = 10;
+
 /**
  * Loads the addon for file locks. Rejects with `MissingAddon`, which can happen even where LevelDB works, as on musl,
  * 32-bit Linux and Deno.
@@ -77,6 +80,9 @@ export async function loadFileLocks(): Promise<FileLocks> {
   const name = 'fs-native-extensions';
   // Deno lacks functions of libuv that the addon calls, and such a call ends the process.
   if (process.versions.deno) throw new MissingAddon(name, 'Deno cannot run it', 'Use Node or Bun, or Deno on Linux');
+  // npm installs Synod on an unsupported Node too, and one with an older Node-API crashes when it loads the addon.
+  if (Number(process.versions.napi) < nodeApiOfFileLocks)
+    throw new MissingAddon(name, `Node ${process.versions.node} is too old for it`, 'Use Node 26 or newer');
   if (isMusl())
     throw new MissingAddon(name, 'it has no binary for musl', 'Mount /proc, so that LevelDB can lock instead');
   requireFreeFiles(neededFiles); // a lock needs a descriptor anyway
