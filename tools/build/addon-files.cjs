@@ -4,6 +4,7 @@ exports.addonFiles = () => {
   const os = require('node:os');
   const path = require('node:path');
   // A `require` of the binary itself would make bundlers try to read it as JavaScript.
-  const folder = path.dirname(require.resolve('fs-native-extensions'));
+  // The tracer @vercel/nft resolves a package with `exports` to an array of one path, which the template makes a string.
+  const folder = path.dirname(`${require.resolve('fs-native-extensions')}`);
   return [path.join(folder, 'prebuilds', `${os.platform()}-${os.arch()}`, 'fs-native-extensions.node')];
 };
