@@ -83,8 +83,9 @@ describe('add', () => {
 
   test('is not sent while no server has a majority, so it certainly fails', async () => {
     replicas.leader = undefined;
-    const { code, stderr } = await cluster('add', 'S4', '127.0.0.1:1', '--timeout', '2');
-    expect([code, stderr]).toEqual([exitCodes.unreachable, 'synod: no server has a majority after 2 s\n']);
+    // A server gets a quarter of the timeout to answer. With 8 s, that is as long as in the other tests.
+    const { code, stderr } = await cluster('add', 'S4', '127.0.0.1:1', '--timeout', '8');
+    expect([code, stderr]).toEqual([exitCodes.unreachable, 'synod: no server has a majority after 8 s\n']);
     expect(replicas.change).not.toHaveBeenCalled();
   });
 });
