@@ -29,15 +29,18 @@ async function putTinyKeys(kv: Kv): Promise<number> {
   return keys;
 }
 
-/** Opens watches of all keys from the first revision, each on its own stream, and reads none. Resolves once each is answered or reset. */
-async function stallWatches(endpoint: string, count: number): Promise<void> {
+/**
+ * Opens watches of all keys, each on its own stream, and reads none. Each starts after the revision that `after` gives.
+ * Resolves once each is answered or reset.
+ */
+async function stallWatches(endpoint: string, count: number, after = () => 0): Promise<void> {
   const session = connect(`http://${endpoint}`, { maxSessionMemory: 1_000 }).on('error', () => {});
   opened({ close: () => session.destroy() });
-  const createRequest = { $case: 'createRequest', value: watchOf(keysOf('k', true), 0) } as const;
-  const request = pb.WatchService.watch.requestSerialize({ requestUnion: createRequest });
-  const frame = Buffer.concat([Buffer.of(0, 0, 0, 0, request.length), request]);
   const headers = { ':method': 'POST', ':path': pb.WatchService.watch.path, 'content-type': 'application/grpc' };
   const stall = (): Promise<unknown> => {
+    const createRequest = { $case: 'createRequest', value: watchOf(keysOf('k', true), after()) } as const;
+    const request = pb.WatchService.watch.requestSerialize({ requestUnion: createRequest });
+    const frame = Buffer.concat([Buffer.of(0, 0, 0, 0, request.length), request]);
     const stream = session.request({ ...headers, te: 'trailers' }).on('error', () => {});
     stream.write(frame);
     // Like a real client, it ends a call that is refused.
@@ -131,6 +134,27 @@ describe('a process with a small heap (large)', () => {
     await kv.delete('k', { prefix: true });
     await server.stop();
     expect(events).toBe(keys);
+  });
+
+  test('serves a watcher on its client port while 1,500 others are stalled at different revisions', async () => {
+    const server = await serve({ dataDirectory: await newDirectory() });
+    const kv = opened(await openKv({ endpoints: server.endpoint, timeoutMs: 120_000 }));
+    const revisions = 300;
+    const value = '.'.repeat(200);
+    for (let revision = 0; revision < revisions; revision++) {
+      await kv.transaction({ then: Array.from({ length: 100 }, (_, i) => ({ put: `k${revision}/${i}`, value })) });
+    }
+    // Watchers that are far apart share no events.
+    let watches = 0;
+    const after = (): number => (watches++ * 7) % (revisions - 10);
+    for (let connection = 0; connection < 30; connection++) await stallWatches(server.endpoint, 50, after);
+    let events = 0;
+    for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
+      if (type === 'put') events++;
+      if (events === revisions * 100) break;
+    }
+    await server.stop();
+    expect(events).toBe(revisions * 100);
   });
 
   test('outlives more watch streams than its heap holds', async () => {

@@ -55,6 +55,10 @@ export async function run(program: string, options: object): Promise<Record<stri
 export async function serve(options: object): Promise<{ endpoint: string; stop(): Promise<unknown> }> {
   const { child, ended, printed } = start('serve', { client: '127.0.0.1:0', ...options });
   child.stdin.on('error', () => {});
+  // A test whose server has died fails before `stop`, with an error of its client that does not name the cause.
+  ended.catch((error: Error) => {
+    if (!child.killed) process.stderr.write(`${error.message}\n`);
+  });
   const { endpoint } = await printed;
   const stop = (): Promise<unknown> => {
     child.stdin.end();

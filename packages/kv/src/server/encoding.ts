@@ -49,9 +49,14 @@ export function sharedEvents(): typeof toEvent {
 
 const noResponse = pb.WatchResponse.create();
 
+/**
+ * Encodes a response, and removes its events. grpc-js keeps a response until the client has read it, and the events of
+ * many stalled watchers would fill the heap, whereas their bytes are outside it.
+ */
 function encodeEvents(response: pb.WatchResponse): Buffer {
   const parts = [watch.responseSerialize({ ...response, events: [] })];
   const events: Encoded<Event>[] = response.events;
+  response.events = [];
   if (events.length <= keysPerSlice) {
     for (const event of events) {
       event[encoded] ??= watch.responseSerialize({ ...noResponse, events: [event] });
