@@ -1,5 +1,5 @@
 // Real processes in a small heap, which must outlive whatever is done to their store.
-import { connect } from 'node:http2';
+import { connect, type Settings } from 'node:http2';
 import { describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { heapMiB, newDirectory, opened, run, serve } from './small-heap.js';
@@ -33,8 +33,8 @@ async function putTinyKeys(kv: Kv): Promise<number> {
  * Opens watches of all keys, each on its own stream, and reads none. Each starts after the revision that `after` gives.
  * Resolves once each is answered or reset.
  */
-async function stallWatches(endpoint: string, count: number, after = () => 0): Promise<void> {
-  const session = connect(`http://${endpoint}`, { maxSessionMemory: 1_000 }).on('error', () => {});
+async function stallWatches(endpoint: string, count: number, after = () => 0, settings: Settings = {}): Promise<void> {
+  const session = connect(`http://${endpoint}`, { maxSessionMemory: 1_000, settings }).on('error', () => {});
   opened({ close: () => session.destroy() });
   const headers = { ':method': 'POST', ':path': pb.WatchService.watch.path, 'content-type': 'application/grpc' };
   const stall = (): Promise<unknown> => {
@@ -136,7 +136,10 @@ describe('a process with a small heap (large)', () => {
     expect(events).toBe(keys);
   });
 
-  test('serves a watcher on its client port while 1,500 others are stalled at different revisions', async () => {
+  test.each([
+    ['after some events', {}],
+    ['before their first response', { initialWindowSize: 0 }],
+  ])('serves a watcher while 1,500 others at different revisions are stalled %s', async (_, settings) => {
     const server = await serve({ dataDirectory: await newDirectory() });
     const kv = opened(await openKv({ endpoints: server.endpoint, timeoutMs: 120_000 }));
     const revisions = 300;
@@ -147,7 +150,7 @@ describe('a process with a small heap (large)', () => {
     // Watchers that are far apart share no events.
     let watches = 0;
     const after = (): number => (watches++ * 7) % (revisions - 10);
-    for (let connection = 0; connection < 30; connection++) await stallWatches(server.endpoint, 50, after);
+    for (let connection = 0; connection < 30; connection++) await stallWatches(server.endpoint, 50, after, settings);
     let events = 0;
     for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
       if (type === 'put') events++;
