@@ -483,7 +483,7 @@ export const mutants = [
     name: 'stalled watchers that each get many responses',
     rule: 'slow watchers fit the heap',
     file: 'src/node/watch-stream.ts',
-    find: 'this.#isHeapPressed || ',
+    find: 'if (this.#isHeapPressed) return this.#unreadBytes > 0;',
     replace: '',
     killedBy: watch('share a part of a small heap'),
   },

@@ -80,8 +80,7 @@ test('a server that is behind its watcher catches up before it reports progress'
   cluster.partition([c.id]);
   const revision = BigInt(await a.put('k', ''));
   const call = new EventEmitter();
-  const write = (bytes: Buffer) => {
-    const { watchId, header } = pb.WatchResponse.decode(bytes);
+  const write = ({ watchId, header }: pb.WatchResponse) => {
     if (watchId === -1n) call.emit('progress', header!.revision);
   };
   const watch = etcd.services.find(({ name }) => name.endsWith('Watch'))!.implementation['watch']!;

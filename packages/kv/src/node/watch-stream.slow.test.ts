@@ -38,6 +38,7 @@ function setUp(node = newNode()) {
     },
     watch: (prefix: string, fields: Partial<pb.WatchCreateRequest> = {}) =>
       stream.create(pb.WatchCreateRequest.create({ ...keysOf(prefix, true), ...fields })),
+    readOnce: () => unread.shift()!(),
     read: async () => {
       while (unread.length > 0) {
         for (const taken of unread.splice(0)) taken();
@@ -236,7 +237,11 @@ test('streams that read nothing share a part of a small heap, and leave it to th
   await first!.commit(...Array.from({ length: 4_000 }, (_, i) => put(`k${i}`, '')));
   for (const { watch } of [first!, ...others]) watch('k', { startRevision: 1n });
   expect(first!.events().length).toBeGreaterThan(2_000);
-  for (const { events } of others) expect(events().length).toBeLessThan(50);
+  for (const { sent } of others) expect(sent).toMatchObject([{ created: true }]);
+  others[0]!.readOnce();
+  await nextTurn();
+  expect(others[0]!.sent).toHaveLength(2);
+  expect(others[0]!.events().length).toBeLessThan(50);
   await others[0]!.read();
   expect(others[0]!.events()).toHaveLength(4_000);
   for (const { stream } of [first!, ...others]) stream.close();

@@ -15,7 +15,7 @@ const limits = {
   unreadBytes: 1 << 20,
   /** The event loop gets a turn after a stream has looked at so many changes. */
   scannedChanges: 100_000,
-  /** Takes the place of `unreadBytes` while the streams together have too much unread. */
+  /** Takes the place of `unreadBytes` while the sink is pressed. */
   pressedBytes: 2 << 10,
   /**
    * Once the counted size of all streams' unread responses reaches this fraction of the heap, each stream buffers less.
@@ -137,8 +137,9 @@ export class WatchStream {
 
   /** Whether the client has too much to read, so that its requests should wait too. */
   get isFull(): boolean {
-    const isPressed = this.#isHeapPressed || this.#sink.isPressed?.();
-    return this.#unreadBytes >= (isPressed ? limits.pressedBytes : limits.unreadBytes);
+    // A response that waits behind another is not encoded yet, so its events would stay on the heap.
+    if (this.#isHeapPressed) return this.#unreadBytes > 0;
+    return this.#unreadBytes >= (this.#sink.isPressed?.() ? limits.pressedBytes : limits.unreadBytes);
   }
 
   get isEmpty(): boolean {

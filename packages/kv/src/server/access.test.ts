@@ -94,8 +94,7 @@ test('an increment needs the rights of its own caller, also while it could share
 test('a watch needs the right to read its keys', async () => {
   const { handlers, callOf } = await setUp();
   const responses: pb.WatchResponse[] = [];
-  const take = (bytes: Buffer) => responses.push(pb.WatchResponse.decode(bytes));
-  const call = callOf(Object.assign(new EventEmitter(), { write: take }));
+  const call = callOf(Object.assign(new EventEmitter(), { write: (each: pb.WatchResponse) => responses.push(each) }));
   handlers['watch']!(call);
   for (const key of ['shared/a', 'secret']) {
     call.emit('data', { requestUnion: { $case: 'createRequest', value: pb.WatchCreateRequest.create(keysOf(key)) } });

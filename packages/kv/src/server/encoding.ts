@@ -50,12 +50,13 @@ export function sharedEvents(): typeof toEvent {
 const noResponse = pb.WatchResponse.create();
 
 /**
- * Encodes a watch response, before it is written to its call. The call keeps it until the client has read it, and the
- * event objects of many stalled watchers would fill the heap, whereas their bytes are outside it.
+ * Encodes a response, and removes its events. grpc-js keeps a response until the client has read it, and the events of
+ * many stalled watchers would fill the heap, whereas their bytes are outside it.
  */
-export function encodeEvents(response: pb.WatchResponse): Buffer {
+function encodeEvents(response: pb.WatchResponse): Buffer {
   const parts = [watch.responseSerialize({ ...response, events: [] })];
   const events: Encoded<Event>[] = response.events;
+  response.events = [];
   if (events.length <= keysPerSlice) {
     for (const event of events) {
       event[encoded] ??= watch.responseSerialize({ ...noResponse, events: [event] });
@@ -73,8 +74,7 @@ export function encodeEvents(response: pb.WatchResponse): Buffer {
 
 /**
  * The gRPC service definitions whose codecs differ from the generated ones. Transactions and batches reach their
- * handlers undecoded, so that their size can be checked before decoding takes memory. A watch's handler writes
- * bytes, from `encodeEvents`.
+ * handlers undecoded, so that their size can be checked before decoding takes memory.
  */
 export const definitions = {
   kv: {
@@ -87,6 +87,6 @@ export const definitions = {
     put: wireOf('put'),
     txn: { ...txn, requestDeserialize: (bytes: Buffer) => new EncodedTxn(bytes) },
   },
-  watch: { watch: { ...watch, responseSerialize: (bytes: Buffer) => bytes } },
+  watch: { watch: { ...watch, responseSerialize: encodeEvents } },
   batch: { batch: { ...pb.BatchService.batch, requestDeserialize: (bytes: Buffer) => bytes } },
 };

@@ -9,7 +9,7 @@ import { WatchStream } from '../node/watch-stream.js';
 import { pb, type Method } from '../protocol/protocol.js';
 import { endStatus, whyClosed } from './availability.js';
 import { BatchCalls } from './batch-calls.js';
-import { definitions, encodeEvents, sharedEvents } from './encoding.js';
+import { definitions, sharedEvents } from './encoding.js';
 import { Elections } from './elections.js';
 import { operatorCalls } from './operator-calls.js';
 import { demandKeys } from './rights.js';
@@ -123,7 +123,7 @@ export class EtcdServices {
     call.once('cancelled', () => this.#batches.delete(batch));
   };
 
-  readonly #watch = (call: ServerDuplexStream<pb.WatchRequest, Buffer>): void => {
+  readonly #watch = (call: ServerDuplexStream<pb.WatchRequest, pb.WatchResponse>): void => {
     const account = this.#port.turns.open(call, 'stream');
     const stream: WatchStream = new WatchStream(this.#node, {
       watchers: this.#watchers,
@@ -133,7 +133,7 @@ export class EtcdServices {
       send: (response, taken, bytes) => {
         if (!this.#streams.has(call)) return;
         const release = account.hold(bytes);
-        call.write(encodeEvents(response), () => {
+        call.write(response, () => {
           release();
           taken();
           if (!stream.isFull) call.resume();
