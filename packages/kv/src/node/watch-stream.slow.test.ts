@@ -249,6 +249,17 @@ test('streams that read nothing share a part of a small heap, and leave it to th
   expect(node.unreadEvents.bytes).toBe(0);
 });
 
+test('several idle watchers of a stream get their progress reports while a small heap is pressed', async () => {
+  const node = newNode(16 << 20);
+  const [stalled, reader] = [setUp(node), setUp(node)];
+  await stalled.commit(...Array.from({ length: 4_000 }, (_, i) => put(`k${i}`, '')));
+  stalled.watch('k', { startRevision: 1n });
+  for (const prefix of ['a', 'b', 'c']) reader.watch(prefix, { progressNotify: true });
+  await reader.read();
+  reader.stream.reportProgress();
+  expect(reader.sent.filter(({ created }) => !created).map(({ watchId }) => watchId)).toEqual([0n, 1n, 2n]);
+});
+
 test('a revision with very many changes gives each event with its previous value', async () => {
   const { commit, watch, sent, events } = setUp();
   await commit(...Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, `v${i}`)));

@@ -355,7 +355,9 @@ export class WatchStream {
   #report(watcher: Watcher): void {
     const { revision } = this.#source.index;
     const isCurrent = !watcher.isCompacted && !this.#behind.has(watcher) && watcher.next <= revision + 1;
-    if (!isCurrent || this.isFull) return;
+    // A report has no events, so a few may be queued even while the heap is pressed.
+    const hasRoom = !this.isFull || this.#unreadBytes < limits.pressedBytes;
+    if (!isCurrent || !hasRoom) return;
     watcher.reported = revision;
     this.#send(revision, { watchId: watcher.id });
   }
