@@ -2,6 +2,7 @@
 import { connect, type Settings } from 'node:http2';
 import { describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { grpcMessage } from '@synod/rpc/testing';
 import { heapMiB, newDirectory, opened, run, serve } from './small-heap.js';
 import { keysOf } from '../src/protocol/requests.js';
 import { watchOf } from '../src/protocol/scans.js';
@@ -40,14 +41,23 @@ async function stallWatches(endpoint: string, count: number, after = () => 0, se
   const stall = (): Promise<unknown> => {
     const createRequest = { $case: 'createRequest', value: watchOf(keysOf('k', true), after()) } as const;
     const request = pb.WatchService.watch.requestSerialize({ requestUnion: createRequest });
-    const frame = Buffer.concat([Buffer.of(0, 0, 0, 0, request.length), request]);
     const stream = session.request({ ...headers, te: 'trailers' }).on('error', () => {});
-    stream.write(frame);
+    stream.write(grpcMessage(request));
     // Like a real client, it ends a call that is refused.
     stream.once('response', (answer) => 'grpc-status' in answer && stream.end().resume());
     return new Promise((resolve) => stream.once('response', resolve).once('close', () => resolve(undefined)));
   };
   await Promise.all(Array.from({ length: count }, stall));
+}
+
+/** Watches all keys from the first revision, until `count` puts have come or the watch ends. Resolves to their number. */
+async function readPuts(kv: Kv, count: number): Promise<number> {
+  let puts = 0;
+  for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
+    if (type === 'put') puts++;
+    if (puts === count) break;
+  }
+  return puts;
 }
 
 describe('a process with a small heap (large)', () => {
@@ -126,11 +136,7 @@ describe('a process with a small heap (large)', () => {
     const kv = opened(await openKv({ endpoints: server.endpoint, timeoutMs: 120_000 }));
     const keys = await putTinyKeys(kv);
     for (let connection = 0; connection < 20; connection++) await stallWatches(server.endpoint, 50);
-    let events = 0;
-    for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
-      if (type === 'put') events++;
-      if (events === keys) break;
-    }
+    const events = await readPuts(kv, keys);
     await kv.delete('k', { prefix: true });
     await server.stop();
     expect(events).toBe(keys);
@@ -151,11 +157,7 @@ describe('a process with a small heap (large)', () => {
     let watches = 0;
     const after = (): number => (watches++ * 7) % (revisions - 10);
     for (let connection = 0; connection < 30; connection++) await stallWatches(server.endpoint, 50, after, settings);
-    let events = 0;
-    for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
-      if (type === 'put') events++;
-      if (events === revisions * 100) break;
-    }
+    const events = await readPuts(kv, revisions * 100);
     await server.stop();
     expect(events).toBe(revisions * 100);
   });

@@ -251,7 +251,8 @@ test('streams that read nothing share a part of a small heap, and leave it to th
 
 test('several idle watchers of a stream get their progress reports while a small heap is pressed', async () => {
   const node = newNode(16 << 20);
-  const [stalled, reader] = [setUp(node), setUp(node)];
+  const stalled = setUp(node);
+  const reader = setUp(node);
   await stalled.commit(...Array.from({ length: 4_000 }, (_, i) => put(`k${i}`, '')));
   stalled.watch('k', { startRevision: 1n });
   for (const prefix of ['a', 'b', 'c']) reader.watch(prefix, { progressNotify: true });
