@@ -33,6 +33,20 @@ export async function encodeAhead(response: Encoded<pb.RangeResponse>, clock: Cl
   return bytes;
 }
 
+const noResponse = pb.WatchResponse.create();
+
+/**
+ * Returns an event that has its key and values only as bytes for `encodeEvents`. They take nothing from Node's buffer
+ * pool, because the event may be kept for long. On a busy server, each small buffer would keep a block of 64 KiB alive.
+ */
+function toEncodedEvent(change: Change, previous: Change | undefined): Encoded<Event> {
+  const event = toEvent(change, previous);
+  const pooled = watch.responseSerialize({ ...noResponse, events: [event] });
+  const bytes = Buffer.allocUnsafeSlow(pooled.length);
+  bytes.set(pooled);
+  return { type: event.type, kv: undefined, prevKv: undefined, [encoded]: bytes };
+}
+
 /** Gives the watchers of a port the same object for a recent event, which is therefore encoded only once. */
 export function sharedEvents(): typeof toEvent {
   let [plain, withPrevious, bytes] = [new Map<Change, Event>(), new Map<Change, Event>(), 0];
@@ -40,14 +54,12 @@ export function sharedEvents(): typeof toEvent {
     const events = previous ? withPrevious : plain;
     let event = events.get(change);
     if (event) return event;
-    events.set(change, (event = toEvent(change, previous)));
+    events.set(change, (event = toEncodedEvent(change, previous)));
     bytes += sizeOf(change) + sizeOf(previous);
     if (bytes > cachedBytes) [plain, withPrevious, bytes] = [new Map<Change, Event>(), new Map<Change, Event>(), 0];
     return event;
   };
 }
-
-const noResponse = pb.WatchResponse.create();
 
 /**
  * Encodes a response, and removes its events. grpc-js keeps a response until the client has read it, and the events of
@@ -57,11 +69,9 @@ function encodeEvents(response: pb.WatchResponse): Buffer {
   const parts = [watch.responseSerialize({ ...response, events: [] })];
   const events: Encoded<Event>[] = response.events;
   response.events = [];
-  if (events.length <= keysPerSlice) {
-    for (const event of events) {
-      event[encoded] ??= watch.responseSerialize({ ...noResponse, events: [event] });
-      parts.push(event[encoded]);
-    }
+  if (events[0]?.[encoded]) {
+    // Either all events of a response come from `sharedEvents`, or none does.
+    for (const event of events) parts.push(event[encoded]!);
   } else {
     // Encode many events in slices, without caching. A buffer for each would take more of the heap than the store's
     // keys do.
