@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
 import { loadRegisterConfig } from '@synod/tokens';
@@ -115,6 +117,27 @@ test('a node says when it is ready, and what it has recovered when it starts aga
   await workspace.untilUp('S1');
   expect(await eventOf('S1', 'server-started')).toMatchObject({ fields: { registers: '1' } });
   expect(await eventOf('S1', 'server-ready')).toBeDefined();
+});
+
+test('a node says that it is ready after a restart that a silent peer has delayed', async () => {
+  const servers = await Promise.all(workspace.ids.map((id) => workspace.start(id)));
+  await workspace.untilUp(...workspace.ids);
+  await servers[0]!.stop();
+  await servers[2]!.stop();
+  // The link with S2 makes S1 take its first step, while its start still waits for an answer of S3.
+  const silent = createServer((socket) => {
+    socket.on('error', () => {});
+    workspace.keep({ close: () => void socket.destroy() });
+  });
+  workspace.keep({ close: () => void silent.close() });
+  await once(silent.listen(Number(workspace.addressOf('S3').split(':')[1]), '127.0.0.1'), 'listening');
+
+  await workspace.start('S1');
+  await workspace.until('S1', ({ ready }) => ready);
+
+  const started = await eventOf('S1', 'server-started');
+  const ready = await eventOf('S1', 'server-ready');
+  expect(ready.sequence).toBeGreaterThan(started.sequence);
 });
 
 test('links that come and go are reported', async () => {

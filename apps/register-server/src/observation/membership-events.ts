@@ -38,7 +38,7 @@ export class MembershipEvents {
       noted = true;
       if (value.kind === 'node') this.#noted(value.standing);
     }
-    if (noted) this.#checkReady();
+    if (noted) this.checkReady();
     return noted;
   }
 
@@ -77,13 +77,17 @@ export class MembershipEvents {
     this.#events.add('warn', 'recovery-started', what);
   }
 
-  #checkReady(): void {
+  /**
+   * Logs that the node is ready, if that is news. Call it once the server has started: until then the machine may
+   * persist already, but answers no question.
+   */
+  checkReady(): void {
     this.#askReady().then(
       (ready) => {
         if (ready && !this.#ready) this.#events.add('info', 'server-ready', 'registered with all peers: ready');
         this.#ready = ready;
       },
-      () => {}, // the server is stopping
+      () => {}, // the server is starting or stopping
     );
   }
 }
