@@ -135,14 +135,18 @@ export class Deployment {
       await untilListening(address);
       return child;
     };
+    const writeRoutes = () => writeFileSync(routesFile, JSON.stringify({ http: { routers, services } }));
+    const isRouted = async () => (await fetch(`http://${address}/version`)).status !== 404;
+    const untilRouted = () => until(isRouted, 'Traefik has loaded its routes', { timeoutMs: startMs });
     const loadRoutes = async () => {
-      writeFileSync(routesFile, JSON.stringify({ http: { routers, services } }));
-      const isRouted = async () => (await fetch(`http://${address}/version`)).status !== 404;
-      await until(isRouted, 'Traefik has loaded its routes', { timeoutMs: startMs });
+      writeRoutes();
+      await untilRouted();
     };
     mkdirSync(routesFolder);
+    // If the file appears just as Traefik starts, its first reading of the empty folder can replace the routes for good.
+    writeRoutes();
     let traefik = await start();
-    await loadRoutes();
+    await untilRouted();
     const restart = async () => {
       await this.#kill(traefik);
       rmSync(routesFile);
