@@ -1,10 +1,11 @@
-import { cp, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoragePlace } from '@synod/kernel/testing';
 import { unsealCheckpoint } from '../src/checkpoint.js';
 import { openDatabase } from '../src/database.js';
 import type { StoreIdentity } from '../src/identity.js';
+import { decodeHeader } from '../src/journal/blocks.js';
 import { Journal, type OpenFile } from '../src/journal/journal.js';
 import { CHECKPOINT_KEY } from '../src/layout.js';
 import { LevelStorage, type LevelStorageOptions } from '../src/level-storage.js';
@@ -65,12 +66,13 @@ export class TemporaryStore implements StoragePlace {
     }
   }
 
-  /** The file of the journal that was written last. */
+  /** The file of the journal that was written last. On a fast disk, both can have the same modification time. */
   async journal(): Promise<string> {
     const directory = await this.directory();
     const files = ['journal-1', 'journal-2'].map((name) => join(directory, name));
-    const [one, two] = await Promise.all(files.map(async (file) => (await stat(file)).mtimeMs));
-    return files[one! > two! ? 0 : 1]!;
+    const [one, two] = await Promise.all(files.map(async (file) => decodeHeader(await readFile(file)).after.number));
+    // A new store has the same number in both headers, and begins with the first file.
+    return files[one! >= two! ? 0 : 1]!;
   }
 
   async remove(): Promise<void> {
