@@ -79,6 +79,23 @@ describe('messages', () => {
     simulation.run({ for: 20 });
     expect(delivered(simulation, 'S2')).toEqual(['last words']);
   });
+
+  test.each([
+    ['arrive if it has restarted on the same disk', false, ['old']],
+    ['are dropped once it has connected with another disk', true, []],
+  ])("of a node's earlier process %s", (_, losesDisk, expected) => {
+    const simulation = startPost({ network: { delayMs: [500, 500] } });
+    simulation.run({ for: 100 });
+    post(simulation, 'S2', ['old']);
+    simulation.run({ for: 10 });
+    simulation.crash('S1');
+    if (losesDisk) simulation.loseDisk('S1');
+    simulation.restart('S1');
+    simulation.run({ for: 100 });
+    expect(links(simulation, 'S2').filter((link) => link.startsWith('S1'))).toEqual(['S1 up', 'S1 down', 'S1 up']);
+    simulation.run({ for: 500 });
+    expect(delivered(simulation, 'S2')).toEqual(expected);
+  });
 });
 
 describe('cuts', () => {

@@ -1,5 +1,4 @@
 import {
-  historyRecord,
   invariant,
   type NodeId,
   type Outgoing,
@@ -383,12 +382,11 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     const { incarnation } = standing;
     if (!this.#sharesHistory(to, from, claim)) return false;
     if (incarnation < judged) {
-      // The loop would count the message as a vote of the disk that greeted last. See `TransportEvents.greet`.
-      const greeted = welcomed.get(from)?.disk;
-      if (standing.admission && greeted !== standing.disk) return false;
-      // A receiver without a cluster id would answer the former cluster's message over its link to the present one.
-      const present = greeted === undefined ? undefined : this.#latestClaims.get(greeted);
-      if (claim && present && historyRecord.differ(claim.founding, present.founding)) return false;
+      const greeted = welcomed.get(from);
+      // After a handshake, every transport drops the messages of that peer's other disks. See `TransportEvents.greet`.
+      if (greeted && greeted.disk !== standing.disk) return false;
+      // The loop attributes a message to the admission that it accepted last, and it has accepted none yet.
+      if (!greeted && standing.admission) return false;
       return ever.has(incarnation);
     }
     if (welcomed.get(from)?.incarnation !== incarnation && !this.#welcomes(to, from, standing)) return false;

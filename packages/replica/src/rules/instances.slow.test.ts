@@ -402,3 +402,7 @@ test('a schedule with another deployment can be saved and read again', () => {
 test('instances keep their guarantees through all faults', () => {
   simulate(instancesSystem, { from: 1, to: 7, complete: false });
 });
+
+test("a wiped voter is replaced in time although the network repeats its former disk's messages", () => {
+  simulate(instancesSystem, { from: 767_876_483, to: 767_876_483, complete: false });
+});
