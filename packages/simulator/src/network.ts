@@ -383,7 +383,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     if (!this.#sharesHistory(to, from, claim)) return false;
     if (incarnation < judged) {
       const greeted = welcomed.get(from);
-      // After a handshake, every transport drops the messages of that peer's other disks. See `TransportEvents.greet`.
+      // After a handshake, a transport must drop the messages of that peer's other disks. See `TransportEvents.greet`.
       if (greeted && greeted.disk !== standing.disk) return false;
       // The loop attributes a message to the admission that it accepted last, and it has accepted none yet.
       if (!greeted && standing.admission) return false;
