@@ -19,6 +19,10 @@ test('a repeated transfer whose block carries a long log over 1 Mbit/s is answer
   simulate(ledgerSystem, { from: 427_754_414, to: 427_754_414, complete: false });
 }, 60_000);
 
+test('a long block is committed over 1 Mbit/s although its Prepare waits behind a long promise (large)', () => {
+  simulate(ledgerSystem, { from: 750_199_106, to: 750_199_106, complete: false });
+}, 60_000);
+
 test('the ledger is not at rest while the block of an abandoned round still crosses a link (large)', () => {
   simulate(ledgerSystem, { from: 2_128_216_029, to: 2_128_216_029, complete: false });
 }, 60_000);

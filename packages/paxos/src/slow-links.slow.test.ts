@@ -163,6 +163,35 @@ describe('while a long message arrives', () => {
     expect(server.take('prepare')).not.toEqual([]);
   });
 
+  describe('from a peer whose new ballot another peer reports', () => {
+    const ballot = { round: 1, server: 'S2' };
+
+    function setUp() {
+      const server = new LoneServer(['S1', 'S2', 'S3']);
+      const status = { type: 'status', ballot, height: 0, hash: server.consensus.hash } as const;
+      server.link('S2');
+      server.deliver('S3', status);
+      receiveParts(server, 250);
+      return { server, status };
+    }
+
+    test('no round begins until the message stops growing', () => {
+      const { server } = setUp();
+      server.want();
+      receiveParts(server, 10_000);
+      expect([server.take('prepare'), server.ends]).toEqual([[], []]);
+      server.wait(3_000);
+      expect(server.take('prepare')).not.toEqual([]);
+    });
+
+    test('a round begins at once if that peer has named the ballot too, without a Prepare', () => {
+      const { server, status } = setUp();
+      server.deliver('S2', status);
+      server.want();
+      expect(server.take('prepare')).not.toEqual([]);
+    });
+  });
+
   test('from the peer that was asked for blocks, no other peer is asked', () => {
     const server = new LoneServer(['S1', 'S2', 'S3']);
     const ahead = { type: 'status', ballot: { round: 1, server: 'S2' }, height: 2, hash: 'f' } as const;
