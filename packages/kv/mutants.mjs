@@ -2424,6 +2424,14 @@ export const mutants = [
     killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
+    name: 'a tick that counts as queued at the time of its write',
+    rule: 'the latest missed tick runs',
+    file: 'src/jobs/schedule/scheduler.ts',
+    find: 'queuedAt: chosenAt',
+    replace: 'queuedAt: Math.max(chosenAt, this.#parts.store.now)',
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'queued over a minute after its time' },
+  },
+  {
     name: 'a tick that is queued whatever has changed',
     rule: 'a tick runs once, however short its keep',
     file: 'src/jobs/schedule/scheduler.ts',

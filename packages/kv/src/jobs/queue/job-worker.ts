@@ -13,7 +13,7 @@ import { untilResumed } from '../pause.js';
 import { QueuedRun, type OwnAttempt } from './queued-run.js';
 import type { RecordStore } from '../record-store.js';
 import { RunCall } from './run-call.js';
-import { RunQueue, type ExtraClauses } from './run-queue.js';
+import { RunQueue, type QueueClauses } from './run-queue.js';
 import { TaskShare } from './task-share.js';
 import type { TickOrder } from './tick-order.js';
 
@@ -103,7 +103,7 @@ export class JobWorker<T> {
   }
 
   /** Tries once to queue a run, and does not wait for its end. Resolves to whether this try has written. */
-  async queue(id: string, together: ExtraClauses, limits: CallOptions): Promise<boolean> {
+  async queue(id: string, together: QueueClauses, limits: CallOptions): Promise<boolean> {
     const { hasWritten, found } = await this.#runs.add(id, together, limits);
     const [open] = found;
     if (hasWritten && open) {

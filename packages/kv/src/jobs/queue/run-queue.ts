@@ -11,6 +11,12 @@ export interface ExtraClauses {
   readonly writes: readonly Operation[];
 }
 
+/** What a caller adds to the write that queues a run. */
+export interface QueueClauses extends ExtraClauses {
+  /** The time to record as the run's `queuedAt`. By default, it is the time of the write. */
+  readonly queuedAt?: number;
+}
+
 export const alone: ExtraClauses = { conditions: [], writes: [] };
 
 type QueuedJob = Pick<Definition<unknown>, 'keys' | 'keep' | 'overlap'>;
@@ -35,7 +41,7 @@ export class RunQueue {
    * Queues the run, or records it as skipped. Afterwards the store knows the run, unless a condition of `together` has
    * failed.
    */
-  async add(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
+  async add(id: string, together: QueueClauses, limits: CallOptions): Promise<Committed> {
     const committed = await this.addUnlessOverlapping(id, together, limits);
     if (isKnown(committed) || this.#job.overlap === 'wait') return committed;
     // Skip only if a live worker is working on the earlier run. A short-lived script exits once its run is skipped, so
@@ -45,23 +51,23 @@ export class RunQueue {
   }
 
   /** Queues the run. With `overlap: 'skip'` it does nothing while another run is open. */
-  addUnlessOverlapping(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
+  addUnlessOverlapping(id: string, together: QueueClauses, limits: CallOptions): Promise<Committed> {
     const { keys, overlap } = this.#job;
     const conditions = [...together.conditions];
     if (overlap === 'skip') conditions.push({ key: keys.open, prefix: true, createRevision: 0 });
     return this.#putAsOpen(id, { ...together, conditions }, limits);
   }
 
-  #putAsOpen(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
-    const put = { put: this.#job.keys.open + id, value: newRecord(this.#store.now) };
+  #putAsOpen(id: string, together: QueueClauses, limits: CallOptions): Promise<Committed> {
+    const put = { put: this.#job.keys.open + id, value: newRecord(together.queuedAt ?? this.#store.now) };
     const writes = (): Operation[] => [put, ...together.writes];
     return this.#store.tryCommit({ ...this.#unlessKnown(id, together), writes, keep: Infinity }, limits);
   }
 
-  #putAsSkipped(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
+  #putAsSkipped(id: string, together: QueueClauses, limits: CallOptions): Promise<Committed> {
     const { keys, keep } = this.#job;
-    const record = newRecord(this.#store.now);
-    const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
+    const record = newRecord(together.queuedAt ?? this.#store.now);
+    const value: RunRecord = { ...record, end: { state: 'skipped', at: this.#store.now } };
     const writes = (lease: bigint | undefined): Operation[] => [
       { put: keys.ended + id, value, lease },
       ...together.writes,

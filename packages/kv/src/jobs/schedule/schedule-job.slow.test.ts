@@ -125,6 +125,34 @@ describe.each(['a stop', 'a sleep', 'an outage'])('after %s over three ticks', (
   });
 });
 
+describe('the latest missed tick runs although the tick before it was queued over a minute after its time', () => {
+  /** A scheduler on a slow link, and a worker that ends each run before the scheduler's next read. */
+  async function startSlowScheduler() {
+    const service = await startService({ keep: 2 });
+    const { faults } = await service.start();
+    defineJob(service.worker().kv, 'invoices', ({ id }) => void service.ran.push(id), { keep: 2 });
+    await service.store.advance(100);
+    faults.delay(1_000);
+    return service;
+  }
+
+  test('because a catch-up was slow', async () => {
+    const { store, ran, at, warnings } = await startSlowScheduler();
+    await at(jan(2, '06:00:57'));
+    await store.advance(30_000);
+    expect([ran, warnings()]).toEqual([[jan(1), jan(2)], []]);
+  });
+
+  test('because the machine slept between a read and a write', async () => {
+    const { store, ran, at, warnings } = await startSlowScheduler();
+    await at(jan(1));
+    await store.advance(2_500);
+    await at(jan(2, '12:00:00'));
+    await store.advance(30_000);
+    expect([ran, warnings()]).toEqual([[jan(1), jan(2)], []]);
+  });
+});
+
 test('a single tick that falls into a deploy runs without a warning, and not again after its keep', async () => {
   const { store, ran, at, start, stop, warnings } = await startService({ keep: 2 });
   await start();

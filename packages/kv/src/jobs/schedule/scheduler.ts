@@ -136,14 +136,14 @@ export class Scheduler {
 
     const liveAfter = Math.max(this.#position, now - liveMs);
     const missed = await stored.unqueued(schedule.ticks, this.#settledUntil(stored, now), Math.min(liveAfter, now));
-    if (missed && own) return this.#catchUp(stored, own, missed, limits);
+    if (missed && own) return this.#catchUp(stored, own, missed, now, limits);
     if (missed) worker.warnings.dropped(missed, 'otherSchedule');
     this.#phase = 'ticking';
     this.#position = liveAfter;
 
     const tick = schedule.ticks.after(liveAfter);
     if (tick > now) return;
-    const isDealtWith = await this.#queueLive(stored, tick, limits);
+    const isDealtWith = await this.#queueLive(stored, tick, now, limits);
     if (isDealtWith) this.#position = tick;
   }
 
@@ -206,7 +206,13 @@ export class Scheduler {
    * Drops the missed ticks. The latest is not dropped if it has a run, and is queued instead if `missed` is `once` in
    * the job's options and that tick cannot have run yet.
    */
-  async #catchUp(stored: StoredSchedule, own: ScheduleRecord, missed: TickRange, limits: CallOptions): Promise<void> {
+  async #catchUp(
+    stored: StoredSchedule,
+    own: ScheduleRecord,
+    missed: TickRange,
+    chosenAt: number,
+    limits: CallOptions,
+  ): Promise<void> {
     const { ticks, missed: policy } = this.#parts.schedule;
     const { first, last } = missed;
     const hasRun = await stored.hasRun(last);
@@ -217,7 +223,7 @@ export class Scheduler {
       const dropped = { first, last: ticks.lastUntil(droppedUntil, first) };
       record = withDrop(record, newDrop(dropped, ticks, policy));
     }
-    if (runsLast) await this.#queue(stored, last, record, limits);
+    if (runsLast) await this.#queue(stored, last, chosenAt, record, limits);
     else await this.#write(stored, record, limits);
   }
 
@@ -225,7 +231,7 @@ export class Scheduler {
    * Queues a tick that has come due while this worker was running, unless it is already handled. Resolves to false if a
    * write was needed, and the store had changed since it was read.
    */
-  async #queueLive(stored: StoredSchedule, tick: number, limits: CallOptions): Promise<boolean> {
+  async #queueLive(stored: StoredSchedule, tick: number, chosenAt: number, limits: CallOptions): Promise<boolean> {
     const own = this.#ownRecordIn(stored);
     // Trust the schedule if it has passed this tick. The tick may have no run because it fell into a pause that this
     // worker has slept through.
@@ -238,7 +244,7 @@ export class Scheduler {
     // A last tick in the future is replaced, or it would hide the ticks that are missed from now on.
     const advances = own !== undefined && (isNext || own.lastTick > this.#parts.store.now);
     const record = advances ? { ...own, lastTick: tick } : withLateTick(stored.record, tick);
-    return this.#queue(stored, tick, record, limits);
+    return this.#queue(stored, tick, chosenAt, record, limits);
   }
 
   /**
@@ -253,14 +259,19 @@ export class Scheduler {
   /**
    * Queues the run or records it as skipped, and writes `record`, if given, in the same transaction. Resolves to whether
    * that is known to have happened.
+   *
+   * The run counts as queued at `chosenAt`, the time at which the step chose this tick. Every later tick was then live
+   * or still to come, and `StoredSchedule.mayHaveRun` relies on that. The time of the write will not do: after a slow
+   * request or a sleep of the machine, the next tick can be over `liveMs` old, and would be dropped as if it had run.
    */
   async #queue(
     stored: StoredSchedule,
     tick: number,
+    chosenAt: number,
     record: ScheduleRecord | undefined,
     limits: CallOptions,
   ): Promise<boolean> {
-    const together = { conditions: stored.isUnchanged, writes: record ? [this.#put(record)] : [] };
+    const together = { conditions: stored.isUnchanged, writes: record ? [this.#put(record)] : [], queuedAt: chosenAt };
     const hasWritten = await this.#parts.worker.queue(idOfTick(tick), together, limits);
     if (hasWritten && record) this.#observe(record);
     return hasWritten;

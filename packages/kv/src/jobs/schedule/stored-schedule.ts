@@ -134,12 +134,13 @@ export class StoredSchedule {
     if (tick <= known) return true;
     const isUnknowable = known === -Infinity && this.#isFarAhead(now) && now - tick >= liveMs;
     if (isUnknowable) return true;
-    // The tick may have run and then been replaced as the last outcome by a run that was queued after it. Workers of
-    // earlier releases do that even with a run for an older tick.
+    // The tick may have run and then been replaced as the last outcome by a run that was queued after it. Workers up to
+    // 0.8.0 do that even with a run for an older tick.
     const last = this.#lastRun;
     if (last === undefined || last.queuedAt > now) return false;
     // If the last run belongs to a tick, allow a margin: a worker that is up to `liveMs` late queues its due ticks one
-    // by one, so the previous tick may have been queued after this one's time.
+    // by one, so the previous tick may have been queued after this one's time. A scheduler's own `queuedAt` never
+    // exceeds that margin (`Scheduler.#queue`).
     const marginMs = tickInId(last.id) === undefined ? 0 : liveMs;
     return tick <= last.queuedAt - marginMs;
   }
