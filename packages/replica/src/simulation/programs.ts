@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { isMajority, memberOf, type Member } from '@synod/paxos/multi';
 import { drawIndex, seededRandom, type OperationDraw, type Timed } from '@synod/simulator';
 import { HaltError } from '../halt-error.js';
 import type { FullPosition } from '../options.js';
@@ -64,10 +65,10 @@ const probe = 'probe5';
 /**
  * The program around the word list of a {@link History}: its releases, its way to keep the state, and its failures.
  *
- * In all runs, only a server whose state was ever wrong is taken for diverged (unless such a server was once the only
- * voter), nothing is applied after a halt, all servers apply a command with the code of the same release, and release 1
- * reads no command or snapshot that needs release 2. After healing, every wrong state is reported, provided that a
- * voter runs whose state was never wrong.
+ * In all runs, only a server whose state was ever wrong is taken for diverged (`mayFind` has two exceptions), nothing
+ * is applied after a halt, all servers apply a command with the code of the same release, and release 1 reads no
+ * command or snapshot that needs release 2. After healing, every wrong state is reported, provided that a voter runs
+ * whose state was never wrong.
  */
 export class Programs {
   readonly #history: History;
@@ -89,6 +90,8 @@ export class Programs {
   readonly #accepting = new Set<NodeId>();
   #isDeploying = false;
   #hasSpoilt = false;
+  /** The block in which `spoil` has made a state wrong. Undefined until then. */
+  #spoiltHeight: number | undefined;
   #isHealed = false;
 
   constructor(seed: number, history: History, cluster: () => SimulatedCluster<string, number>) {
@@ -146,7 +149,7 @@ export class Programs {
       const word = command.trimEnd();
       if (position.index <= index && this.#storage === 'skipping') return this.#history.stateOf(node).indexOf(word) + 1;
       this.#check(node, process, word, by);
-      const isSpoilt = this.#fail(node, process);
+      const isSpoilt = this.#fail(node, process, position);
       const place = list.apply(word, position) as number;
       index = position.index;
       if (position.last) this.#keep(node, process, place, position);
@@ -228,9 +231,26 @@ export class Programs {
       this.#history.count('diverged');
       return true;
     }
-    // A healthy node may be judged diverged only if a node with a wrong state was once the only voter, and so a
-    // majority.
-    return [...this.#tainted].some((each) => cluster.soleVoterAt(each) > -Infinity);
+    // A healthy node may be judged diverged only by a wrong majority: a node that was once the only voter, or copies of
+    // a wrong state that pass for independent.
+    const wasSoleVoter = [...this.#tainted].some((each) => cluster.soleVoterAt(each) > -Infinity);
+    return wasSoleVoter || this.#mayCopiesOutvote;
+  }
+
+  /**
+   * Whether a wrong state has spread to a majority of the voters, and no member can show where it went wrong. Without a
+   * digest, that takes a healthy member which was admitted before the spoilt block, because for a later member the
+   * absence of a throw in that block proves nothing. Say that S1 copies the wrong state of S3, and the healthy S2 loses
+   * its disk. S1 and S3 may then outvote a healthy S4 that has joined since (docs/operating/divergence.md).
+   */
+  get #mayCopiesOutvote(): boolean {
+    const spoiltHeight = this.#spoiltHeight;
+    if (this.#hasDigest || spoiltHeight === undefined) return false;
+    const cluster = this.#cluster();
+    const { config } = cluster.head;
+    const isTainted = (member: Member): boolean => this.isTainted(cluster.nodeOf(member));
+    const hasRightWitness = config.members.some((member) => member.since < spoiltHeight && !isTainted(member));
+    return !hasRightWitness && isMajority(config.members, (id) => isTainted(memberOf(config, id)!));
   }
 
   /** Ends the failures, and completes a deploy that has begun. */
@@ -289,7 +309,7 @@ export class Programs {
   }
 
   /** Injects the node's pending `halt` or `spoil`, if any. Returns whether the command gets the opposite outcome. */
-  #fail(node: NodeId, process: Process): boolean {
+  #fail(node: NodeId, process: Process, { height }: FullPosition): boolean {
     const failure = this.#failures.get(node);
     // Spoil only on a live node, and only if no server has applied a later command. A changed outcome on replay could
     // make the start fail.
@@ -301,6 +321,7 @@ export class Programs {
       this.#history.count('halted');
       throw new HaltError('the disk is full');
     }
+    this.#spoiltHeight = height;
     this.#setCondition(node, process, { isWrong: true, isTainted: true });
     return !failure.isSilent;
   }
