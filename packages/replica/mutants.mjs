@@ -1835,6 +1835,22 @@ export const mutants = [
     killedBy: comparison('is dropped once one of the two is removed'),
   },
   {
+    name: 'a copy that counts once its block is settled against it',
+    rule: 'a copy does not outvote the right server',
+    file: 'src/comparison/judge.ts',
+    find: 'this.#firstOpen, this.#firstContested, ',
+    replace: 'this.#firstOpen, ',
+    killedBy: comparison('does not outvote a healthy server before'),
+  },
+  {
+    name: "a removed server's refuted report that counts later",
+    rule: 'a copy does not outvote the right server',
+    file: 'src/comparison/judge.ts',
+    find: 'this.#witnesses.delete(witness.server)',
+    replace: 'this.#witnesses.has(witness.server)',
+    killedBy: comparison('after its removal'),
+  },
+  {
     name: 'a copied outcome that settles its block',
     rule: 'a copy does not outvote the right server',
     file: 'src/comparison/judge.ts',

@@ -63,3 +63,59 @@ describe('a block that two other members dispute', () => {
     expect(comparison.saved.own.throws).toHaveLength(1_024);
   });
 });
+
+describe('a copy of a state that a majority has found wrong', () => {
+  /**
+   * S2 is wrong from block 1 on, and S3 and S4 have copied its state. After a change of voters, S1, S5 and S6 settle
+   * block 1 against them. Block 2 is undecided, because S6 has not reported it.
+   */
+  function setUpRefutation(removed: readonly string[] = []) {
+    const all = setUp();
+    const { comparison, config, hear } = all;
+    const right = comparison.saved.own.throws[0]!;
+    const wrong = [1, 2].map((height) => ({ height, count: 2, hash: 'wrong' }));
+    const hearWrong = (fields: Partial<Report> = {}): void => {
+      hear('S2', { throws: wrong, ...fields });
+      for (const copy of ['S3', 'S4']) hear(copy, { throws: wrong, copiedUpTo: 1, ...fields });
+    };
+    const settle = (): void => {
+      hear('S1');
+      hear('S5');
+      const members = [...config.members.slice(0, -1), { ...config.members[0]!, id: 'S6', disk: 'S6' }];
+      config.members = members.filter(({ id }) => !removed.includes(id));
+      hear('S6', { to: 1, throws: [right] });
+    };
+    return { ...all, hearWrong, settle };
+  }
+
+  test.each([
+    ['a healthy server', false],
+    ['a server that may have skipped the first wrong block', true],
+  ])('does not outvote %s before it reports its own verdict', (_name, hasGap) => {
+    const { comparison, hearWrong, settle } = setUpRefutation();
+    if (hasGap) comparison.addGap({ from: 0, to: 1 });
+    hearWrong();
+    settle();
+    expect(comparison.verdict).toBeUndefined();
+    // These reports were already on their way when the block was settled.
+    hearWrong();
+    expect(comparison.verdict).toBeUndefined();
+  });
+
+  test('does not outvote a healthy server after its removal', () => {
+    const { comparison, hear, hearWrong, settle, settledUpTo } = setUpRefutation(['S2', 'S3', 'S4']);
+    hearWrong();
+    settle();
+    hear('S1');
+    expect([comparison.verdict, settledUpTo()]).toEqual([undefined, 1]);
+  });
+
+  test('keeps the block in the evidence only until it reports its own verdict', () => {
+    const { hearWrong, settle, settledUpTo } = setUpRefutation();
+    hearWrong();
+    settle();
+    expect(settledUpTo()).toBe(0);
+    hearWrong({ throws: [], verdict: { kind: 'outcomes', from: 0, to: 1 } });
+    expect(settledUpTo()).toBe(1);
+  });
+});

@@ -61,7 +61,10 @@ class Trial {
   #matchedAt: number;
   /** The lowest height at which this run has left a question about outcomes unsettled. */
   #firstOpen = Infinity;
-  /** The lowest such height at which two members contradict each other. This server need not be one of them. */
+  /**
+   * The lowest height on whose outcomes two members contradict each other. This server need not be one of them. Even a
+   * block that a majority has settled stays contested until the wrong members report their verdict or are removed.
+   */
   #firstContested = Infinity;
 
   constructor(given: JudgeInput) {
@@ -119,7 +122,9 @@ class Trial {
     const common = sharedBy(quorum, votes);
     const isSettled = common !== undefined && !(mine && differ(mine, common));
     if (isSettled) this.#settle(question, mine !== undefined);
-    else this.#leaveOpen(question, answers, against);
+    else this.#leaveOpen(question, against);
+    if (question.kind === 'outcomes')
+      this.#noteContradictions(question.height, answers, isSettled ? common : undefined);
     return undefined;
   }
 
@@ -144,9 +149,10 @@ class Trial {
   #isIndependent({ witness, observation }: Answer, { height }: Question): boolean {
     const { isVoter, copiedUpTo } = witness.report;
     if (!isVoter || !observation.isComplete || height <= copiedUpTo) return false;
-    // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
-    // it may have copied from the server that is wrong.
-    const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
+    // The voter does not count if the state that it copied includes a block whose outcomes are undecided or contested,
+    // because it may have copied from the server that is wrong.
+    const differing = this.#differences('outcomes').map(({ to }) => to);
+    const inQuestion = Math.min(this.#firstOpen, this.#firstContested, ...differing);
     if (inQuestion <= copiedUpTo) return false;
     // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
     // digest has matched this server's at or after the height of the copy.
@@ -174,8 +180,8 @@ class Trial {
     }
   }
 
-  #leaveOpen(question: Question, answers: readonly Answer[], against: readonly Answer[]): void {
-    if (question.kind === 'outcomes') this.#leaveOutcomesOpen(question.height, answers);
+  #leaveOpen(question: Question, against: readonly Answer[]): void {
+    if (question.kind === 'outcomes') this.#firstOpen = Math.min(this.#firstOpen, question.height);
     // Do not reopen a digest at or below the height where a majority has matched this server. It may look undecided
     // only because newer reports have replaced those that settled it.
     if (question.kind === 'digest' && question.height <= this.#matchedAt) return;
@@ -185,11 +191,22 @@ class Trial {
     }
   }
 
-  #leaveOutcomesOpen(height: number, answers: readonly Answer[]): void {
-    this.#firstOpen = Math.min(this.#firstOpen, height);
-    // A removed server never reports again, so its last report would keep the block open permanently.
+  /**
+   * Keeps the servers that may be wrong about a block from forming a majority on a later one. Say that S1 has copied the
+   * wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3 report their
+   * verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
+   *
+   * @param settled - The answer of the majority, if the block is settled.
+   */
+  #noteContradictions(height: number, answers: readonly Answer[], settled: Observation | undefined): void {
+    // A removed server never reports again, so its last report would keep the block contested permanently. Instead,
+    // that report is dropped if the majority contradicts it.
     const ofMembers = answers.filter(({ witness }) => this.#case.isMember(witness));
     if (hasContradiction(ofMembers)) this.#firstContested = Math.min(this.#firstContested, height);
+    for (const { witness, observation } of answers) {
+      const isRefuted = settled !== undefined && differ(settled, observation);
+      if (isRefuted && !this.#case.isMember(witness)) this.#witnesses.delete(witness.server);
+    }
   }
 
   #differenceAt({ kind, height }: Question): Difference {
