@@ -218,6 +218,14 @@ export const mutants = [
     killedBy: { file: slowLinks, test: 'no round begins until the message stops growing' },
   },
   {
+    name: 'a slow round that goes on while a promise arrives',
+    rule: 'a long message is no silence',
+    file: 'src/proposer/proposer.ts',
+    find: 'this.#gathering.prolong(attempt, now);',
+    replace: 'this.#gathering.prolong(attempt, -1);',
+    killedBy: { file: slowLinks, test: 'a slow round waits until the message stops growing' },
+  },
+  {
     name: 'a run of the log that goes with its first entry',
     rule: 'a block removes exactly its entries from the log',
     file: 'src/log/stored-log.ts',

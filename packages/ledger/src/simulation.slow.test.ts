@@ -1,5 +1,5 @@
 import { describe, test } from '@jest/globals';
-import { simulate } from '@synod/simulator';
+import { execute, simulate } from '@synod/simulator';
 import { ledgerSystem } from './simulation/ledger-system.js';
 
 /** `npm run soak` tries more: SEEDS, from FROM. */
@@ -21,6 +21,10 @@ test('a repeated transfer whose block carries a long log over 1 Mbit/s is answer
 
 test('a long block is committed over 1 Mbit/s although its Prepare waits behind a long promise (large)', () => {
   simulate(ledgerSystem, { from: 750_199_106, to: 750_199_106, complete: false });
+}, 60_000);
+
+test("a long log is committed over 1 Mbit/s although other servers' rounds follow each other (large)", () => {
+  execute(ledgerSystem, { ...ledgerSystem.plan(750_199_106), seed: 3 });
 }, 60_000);
 
 test('the ledger is not at rest while the block of an abandoned round still crosses a link (large)', () => {

@@ -152,6 +152,35 @@ describe('while a long message arrives', () => {
     expect(server.ends).toEqual([{ kind: 'no-quorum' }]);
   });
 
+  describe('from a peer whose promise a round with a quorum waits for', () => {
+    /** Starts a round in which S3 promises at once, after a first one in which it took so long. */
+    function setUp(firstRoundMs: number): LoneServer {
+      const server = new LoneServer(['S1', 'S2', 'S3']);
+      server.link('S3');
+      server.want();
+      server.wait(firstRoundMs);
+      server.promise('S3');
+      server.link('S2');
+      server.want();
+      server.promise('S3', 'small');
+      return server;
+    }
+
+    test('a slow round waits until the message stops growing', () => {
+      const server = setUp(1_500);
+      receiveParts(server, 15_000);
+      expect(server.take('accept')).toEqual([]);
+      server.wait(3_000);
+      expect(server.take('accept')).not.toEqual([]);
+    });
+
+    test('a quick round goes on without that promise', () => {
+      const server = setUp(0);
+      receiveParts(server, 750);
+      expect(server.take('accept')).not.toEqual([]);
+    });
+  });
+
   test('from a rival, no higher ballot interrupts its round', () => {
     const server = new LoneServer(['S1', 'S2', 'S3']);
     server.link('S2');
