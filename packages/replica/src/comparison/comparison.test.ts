@@ -110,12 +110,20 @@ describe('a copy of a state that a majority has found wrong', () => {
     expect([comparison.verdict, settledUpTo()]).toEqual([undefined, 1]);
   });
 
-  test('keeps the block in the evidence only until it reports its own verdict', () => {
+  test('does not keep the block in the evidence, even if it never reports its own verdict', () => {
     const { hearWrong, settle, settledUpTo } = setUpRefutation();
     hearWrong();
     settle();
-    expect(settledUpTo()).toBe(0);
-    hearWrong({ throws: [], verdict: { kind: 'outcomes', from: 0, to: 1 } });
     expect(settledUpTo()).toBe(1);
+  });
+
+  test('counts again once it has replaced its state', () => {
+    const { comparison, hear, hearWrong, settle } = setUpRefutation();
+    hearWrong();
+    settle();
+    comparison.addBlock(3, [0]);
+    for (const server of ['S2', 'S3', 'S4']) hear(server, { from: 2, to: 3, throws: [], copiedUpTo: 2 });
+    hear('S6');
+    expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 2, to: 3 });
   });
 });

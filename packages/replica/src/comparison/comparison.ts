@@ -64,6 +64,8 @@ export class Comparison {
   #evidence: Evidence;
   #height: number;
   #witnesses: readonly Witness[];
+  /** See `JudgeInput.refuted`. It is not saved, because a refuted server normally reports its verdict within seconds. */
+  #refuted = new Set<NodeId>();
   #matchedAt: number;
 
   constructor(
@@ -158,6 +160,7 @@ export class Comparison {
     // An open difference with the sender ends if the sender admits that it has diverged, or if it has since replaced
     // its state with a copy, so that the state which differed is gone.
     const isOver = report.verdict !== undefined || report.copiedUpTo !== before?.report.copiedUpTo;
+    if (isOver) this.#refuted.delete(server);
     // A report without a verdict includes the last digest that its sender holds. So such a report without digests means
     // that the sender has withdrawn them all, which ends a difference that they had shown.
     const isWithdrawn = before?.difference?.kind === 'digest' && report.digests.length === 0;
@@ -186,6 +189,7 @@ export class Comparison {
   #retract(height: number): void {
     if (height <= this.retractedUpTo) return;
     this.retractedUpTo = height;
+    this.#refuted.clear();
     const isLater = ({ height: at }: Digest): boolean => at > height;
     this.#evidence = { ...above(this.#evidence, height), digests: this.#evidence.digests.filter(isLater) };
     this.#witnesses = this.#witnesses.map((witness) => ({
@@ -288,9 +292,12 @@ export class Comparison {
     const own = this.#own;
     const matchedAt = this.#matchedAt;
     const isMember = (witness: Witness): boolean => this.#isMember(witness);
-    const judgement = judge({ self, version, hasDigests, own, witnesses, isMember, quorum: this.#quorum, matchedAt });
+    const refuted = this.#refuted;
+    const quorum = this.#quorum;
+    const judgement = judge({ self, version, hasDigests, own, witnesses, refuted, isMember, quorum, matchedAt });
     this.verdict = judgement.verdict;
     this.#witnesses = judgement.witnesses;
+    this.#refuted = judgement.refuted;
     this.#matchedAt = judgement.matchedAt;
     this.#evidence = above(this.#evidence, judgement.settledUpTo);
   }

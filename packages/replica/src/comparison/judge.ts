@@ -16,6 +16,8 @@ export interface JudgeInput {
   readonly own: Evidence;
   /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
+  /** The witnesses whose outcomes a majority has found wrong. */
+  readonly refuted: ReadonlySet<NodeId>;
   /** Whether a witness has reported from a disk that is still a member. */
   readonly isMember: (witness: Witness) => boolean;
   /** The size of a majority of the present voters. */
@@ -30,6 +32,7 @@ export interface Judgement {
   /** The blocks in which a majority of the voters contradicts this server. Undefined if there are none. */
   readonly verdict: Difference | undefined;
   readonly witnesses: readonly Witness[];
+  readonly refuted: Set<NodeId>;
   /** No outcome up to this height needs to be kept or reported any more. */
   readonly settledUpTo: number;
   readonly matchedAt: number;
@@ -57,19 +60,18 @@ export function judge(given: JudgeInput): Judgement {
 class Trial {
   readonly #case: JudgeInput;
   readonly #witnesses: Map<NodeId, Witness>;
+  readonly #refuted: Set<NodeId>;
   #settledUpTo: number;
   #matchedAt: number;
   /** The lowest height at which this run has left a question about outcomes unsettled. */
   #firstOpen = Infinity;
-  /**
-   * The lowest height on whose outcomes two members contradict each other. This server need not be one of them. Even a
-   * block that a majority has settled stays contested until the wrong members report their verdict or are removed.
-   */
+  /** The lowest such height at which two members contradict each other. This server need not be one of them. */
   #firstContested = Infinity;
 
   constructor(given: JudgeInput) {
     this.#case = given;
     this.#witnesses = new Map(given.witnesses.map((witness) => [witness.server, witness]));
+    this.#refuted = new Set(given.refuted).intersection(this.#witnesses);
     this.#settledUpTo = given.own.from;
     this.#matchedAt = given.matchedAt;
   }
@@ -87,7 +89,7 @@ class Trial {
     // S2. A server that dropped the block would later take S3 for an independent witness. `Comparison` bounds the
     // evidence, however long the dispute lasts.
     const settledUpTo = Math.min(this.#settledUpTo, this.#firstContested - 1, ...undecided);
-    return { verdict, witnesses, settledUpTo, matchedAt: this.#matchedAt };
+    return { verdict, witnesses, refuted: this.#refuted, settledUpTo, matchedAt: this.#matchedAt };
   }
 
   #questions(): Question[] {
@@ -122,9 +124,8 @@ class Trial {
     const common = sharedBy(quorum, votes);
     const isSettled = common !== undefined && !(mine && differ(mine, common));
     if (isSettled) this.#settle(question, mine !== undefined);
-    else this.#leaveOpen(question, against);
-    if (question.kind === 'outcomes')
-      this.#noteContradictions(question.height, answers, isSettled ? common : undefined);
+    else this.#leaveOpen(question, answers, against);
+    if (isSettled && question.kind === 'outcomes') this.#refute(answers, common);
     return undefined;
   }
 
@@ -149,10 +150,10 @@ class Trial {
   #isIndependent({ witness, observation }: Answer, { height }: Question): boolean {
     const { isVoter, copiedUpTo } = witness.report;
     if (!isVoter || !observation.isComplete || height <= copiedUpTo) return false;
-    // The voter does not count if the state that it copied includes a block whose outcomes are undecided or contested,
-    // because it may have copied from the server that is wrong.
-    const differing = this.#differences('outcomes').map(({ to }) => to);
-    const inQuestion = Math.min(this.#firstOpen, this.#firstContested, ...differing);
+    if (this.#refuted.has(witness.server)) return false;
+    // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
+    // it may have copied from the server that is wrong.
+    const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
     if (inQuestion <= copiedUpTo) return false;
     // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
     // digest has matched this server's at or after the height of the copy.
@@ -180,8 +181,19 @@ class Trial {
     }
   }
 
-  #leaveOpen(question: Question, against: readonly Answer[]): void {
-    if (question.kind === 'outcomes') this.#firstOpen = Math.min(this.#firstOpen, question.height);
+  /**
+   * Keeps the servers that are wrong about a settled block from forming a majority on a later one. Say that S1 has
+   * copied the wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3
+   * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
+   */
+  #refute(answers: readonly Answer[], settled: Observation): void {
+    for (const { witness, observation } of answers) {
+      if (differ(settled, observation)) this.#refuted.add(witness.server);
+    }
+  }
+
+  #leaveOpen(question: Question, answers: readonly Answer[], against: readonly Answer[]): void {
+    if (question.kind === 'outcomes') this.#leaveOutcomesOpen(question.height, answers);
     // Do not reopen a digest at or below the height where a majority has matched this server. It may look undecided
     // only because newer reports have replaced those that settled it.
     if (question.kind === 'digest' && question.height <= this.#matchedAt) return;
@@ -191,22 +203,11 @@ class Trial {
     }
   }
 
-  /**
-   * Keeps the servers that may be wrong about a block from forming a majority on a later one. Say that S1 has copied the
-   * wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3 report their
-   * verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
-   *
-   * @param settled - The answer of the majority, if the block is settled.
-   */
-  #noteContradictions(height: number, answers: readonly Answer[], settled: Observation | undefined): void {
-    // A removed server never reports again, so its last report would keep the block contested permanently. Instead,
-    // that report is dropped if the majority contradicts it.
+  #leaveOutcomesOpen(height: number, answers: readonly Answer[]): void {
+    this.#firstOpen = Math.min(this.#firstOpen, height);
+    // A removed server never reports again, so its last report would keep the block open permanently.
     const ofMembers = answers.filter(({ witness }) => this.#case.isMember(witness));
     if (hasContradiction(ofMembers)) this.#firstContested = Math.min(this.#firstContested, height);
-    for (const { witness, observation } of answers) {
-      const isRefuted = settled !== undefined && differ(settled, observation);
-      if (isRefuted && !this.#case.isMember(witness)) this.#witnesses.delete(witness.server);
-    }
   }
 
   #differenceAt({ kind, height }: Question): Difference {
