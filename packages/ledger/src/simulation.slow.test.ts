@@ -27,6 +27,10 @@ test("a long log is committed over 1 Mbit/s although other servers' rounds follo
   execute(ledgerSystem, { ...ledgerSystem.plan(750_199_106), seed: 3 });
 }, 60_000);
 
+test('the promises that were sent over broken connections do not fill a link of 1 Mbit/s (large)', () => {
+  simulate(ledgerSystem, { from: 46_699_053, to: 46_699_053, complete: false });
+}, 60_000);
+
 test('the ledger is not at rest while the block of an abandoned round still crosses a link (large)', () => {
   simulate(ledgerSystem, { from: 2_128_216_029, to: 2_128_216_029, complete: false });
 }, 60_000);

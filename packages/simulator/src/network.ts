@@ -187,6 +187,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   join(node: NodeId, process: Process, events: TransportEvents<M>): void {
     const endpoint = { process, events, reported: new Map(), welcomed: new Map(), numbers: new Map() };
     this.#endpoints.set(node, { ...endpoint, redials: new Set() });
+    for (const peer of this.#peers(node)) this.#dropBacklog(node, peer);
     this.reviewLinks(node);
   }
 
@@ -209,6 +210,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     this.#endpoints.delete(node);
     for (const peer of this.#peers(node)) {
       this.#direction(node, peer).breaks++;
+      this.#dropBacklog(node, peer);
       this.#review(node, peer);
     }
   }
@@ -275,10 +277,8 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     const direction = this.#direction(from, to);
     if (direction.cut === cut) return;
     direction.cut = cut;
-    if (cut) {
-      direction.breaks++;
-      this.slowLinks?.cut(from, to);
-    }
+    if (cut) direction.breaks++;
+    this.#dropBacklog(from, to);
     this.#recorder.incident(cut ? 'cut' : 'mend', from, to);
     this.#review(from, to);
   }
@@ -300,6 +300,27 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     const { sender } = this.#carriedAs(flight);
     this.#recorder.incident('duplicate', flight.from, flight.to, flight.message);
     this.#launch({ ...flight, arrival: flight.arrival + laterMs }, sender, flight);
+  }
+
+  /**
+   * The connection between two nodes ends or begins, so what still waits for their slow link is lost. A real connection
+   * does not inherit the data of the one before it. Here, a few crashes would otherwise fill the link for minutes.
+   */
+  #dropBacklog(a: NodeId, b: NodeId): void {
+    if (!this.slowLinks) return;
+    const { now } = this.#timeline;
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      const direction = this.#direction(from, to);
+      if (direction.busyUntil <= now) continue;
+      direction.busyUntil = now;
+      direction.lastArrival = now;
+      this.slowLinks.cut(from, to);
+      const backlog = [...this.inFlight].filter((flight) => flight.from === from && flight.to === to);
+      for (const flight of backlog) this.drop(flight);
+    }
   }
 
   /**

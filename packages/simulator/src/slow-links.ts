@@ -130,7 +130,7 @@ export class SlowLinks<M> {
     return Math.max(0, Math.floor(arrivedBytes / partBytes)) * partBytes;
   }
 
-  /** Called by the network when a direction is cut. No further part of the messages on it arrives. */
+  /** Called by the network when the connection of a direction ends. No further part of the messages on it arrives. */
   cut(from: NodeId, to: NodeId): void {
     this.#transfers.delete(`${from} ${to}`);
   }
