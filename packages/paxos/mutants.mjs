@@ -210,22 +210,6 @@ export const mutants = [
     killedBy: { file: slowLinks, test: 'no higher ballot interrupts its round' },
   },
   {
-    name: 'a ballot that overtakes a rival whose Prepare waits behind a long message',
-    rule: 'a long message is no silence',
-    file: 'src/proposer/ballots.ts',
-    find: 'this.#isSecondHand = true;',
-    replace: 'this.#isSecondHand = false;',
-    killedBy: { file: slowLinks, test: 'no round begins until the message stops growing' },
-  },
-  {
-    name: 'a slow round that goes on while a promise arrives',
-    rule: 'a long message is no silence',
-    file: 'src/proposer/proposer.ts',
-    find: 'this.#gathering.prolong(attempt, now);',
-    replace: 'this.#gathering.prolong(attempt, -1);',
-    killedBy: { file: slowLinks, test: 'a slow round waits until the message stops growing' },
-  },
-  {
     name: 'a run of the log that goes with its first entry',
     rule: 'a block removes exactly its entries from the log',
     file: 'src/log/stored-log.ts',

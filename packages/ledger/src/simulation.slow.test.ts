@@ -1,5 +1,5 @@
 import { describe, test } from '@jest/globals';
-import { execute, simulate } from '@synod/simulator';
+import { simulate } from '@synod/simulator';
 import { ledgerSystem } from './simulation/ledger-system.js';
 
 /** `npm run soak` tries more: SEEDS, from FROM. */
@@ -17,14 +17,6 @@ describe('3 servers, through every fault but a disk that lies', () => {
 
 test('a repeated transfer whose block carries a long log over 1 Mbit/s is answered (large)', () => {
   simulate(ledgerSystem, { from: 427_754_414, to: 427_754_414, complete: false });
-}, 60_000);
-
-test('a long block is committed over 1 Mbit/s although its Prepare waits behind a long promise (large)', () => {
-  simulate(ledgerSystem, { from: 750_199_106, to: 750_199_106, complete: false });
-}, 60_000);
-
-test("a long log is committed over 1 Mbit/s although other servers' rounds follow each other (large)", () => {
-  execute(ledgerSystem, { ...ledgerSystem.plan(750_199_106), seed: 3 });
 }, 60_000);
 
 test('the promises that were sent over broken connections do not fill a link of 1 Mbit/s (large)', () => {

@@ -152,35 +152,6 @@ describe('while a long message arrives', () => {
     expect(server.ends).toEqual([{ kind: 'no-quorum' }]);
   });
 
-  describe('from a peer whose promise a round with a quorum waits for', () => {
-    /** Starts a round in which S3 promises at once, after a first one in which it took so long. */
-    function setUp(firstRoundMs: number): LoneServer {
-      const server = new LoneServer(['S1', 'S2', 'S3']);
-      server.link('S3');
-      server.want();
-      server.wait(firstRoundMs);
-      server.promise('S3');
-      server.link('S2');
-      server.want();
-      server.promise('S3', 'small');
-      return server;
-    }
-
-    test('a slow round waits until the message stops growing', () => {
-      const server = setUp(1_500);
-      receiveParts(server, 15_000);
-      expect(server.take('accept')).toEqual([]);
-      server.wait(3_000);
-      expect(server.take('accept')).not.toEqual([]);
-    });
-
-    test('a quick round goes on without that promise', () => {
-      const server = setUp(0);
-      receiveParts(server, 750);
-      expect(server.take('accept')).not.toEqual([]);
-    });
-  });
-
   test('from a rival, no higher ballot interrupts its round', () => {
     const server = new LoneServer(['S1', 'S2', 'S3']);
     server.link('S2');
@@ -190,35 +161,6 @@ describe('while a long message arrives', () => {
     expect([server.take('prepare'), server.ends]).toEqual([[], []]);
     server.wait(5_000);
     expect(server.take('prepare')).not.toEqual([]);
-  });
-
-  describe('from a peer whose new ballot another peer reports', () => {
-    const ballot = { round: 1, server: 'S2' };
-
-    function setUp() {
-      const server = new LoneServer(['S1', 'S2', 'S3']);
-      const status = { type: 'status', ballot, height: 0, hash: server.consensus.hash } as const;
-      server.link('S2');
-      server.deliver('S3', status);
-      receiveParts(server, 250);
-      return { server, status };
-    }
-
-    test('no round begins until the message stops growing', () => {
-      const { server } = setUp();
-      server.want();
-      receiveParts(server, 10_000);
-      expect([server.take('prepare'), server.ends]).toEqual([[], []]);
-      server.wait(3_000);
-      expect(server.take('prepare')).not.toEqual([]);
-    });
-
-    test('a round begins at once if that peer has named the ballot too, without a Prepare', () => {
-      const { server, status } = setUp();
-      server.deliver('S2', status);
-      server.want();
-      expect(server.take('prepare')).not.toEqual([]);
-    });
   });
 
   test('from the peer that was asked for blocks, no other peer is asked', () => {

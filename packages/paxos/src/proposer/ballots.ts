@@ -1,5 +1,5 @@
 import { invariant, type NodeId } from '@synod/kernel';
-import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
+import { compareBallots, noBallot, type Ballot } from '../ballot.js';
 import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
 
@@ -26,8 +26,6 @@ export class Ballots<T> {
    */
   #reserved = 0;
   #highestSeen: Ballot = noBallot;
-  /** Whether only third servers have named `#highestSeen` so far, and not the server that has issued it. */
-  #isSecondHand = false;
 
   constructor(self: NodeId) {
     this.#self = self;
@@ -47,21 +45,8 @@ export class Ballots<T> {
     return this.#highestSeen;
   }
 
-  /**
-   * The server that has issued the highest ballot, if only third servers have named that ballot. A link delivers in
-   * order, so its Prepare may still be on its way.
-   */
-  get unheardRival(): NodeId | undefined {
-    return this.#isSecondHand ? this.#highestSeen.server : undefined;
-  }
-
-  /** `from` is the sender of the message that names the ballot, if it comes from a message. */
-  saw(ballot: Ballot, from: NodeId = ballot.server): void {
-    if (compareBallots(ballot, this.#highestSeen) > 0) {
-      this.#highestSeen = ballot;
-      this.#isSecondHand = true;
-    }
-    if (from === ballot.server && sameBallot(ballot, this.#highestSeen)) this.#isSecondHand = false;
+  saw(ballot: Ballot): void {
+    if (compareBallots(ballot, this.#highestSeen) > 0) this.#highestSeen = ballot;
   }
 
   /** `ahead` is the number of rounds to skip, because rivals may have used them meanwhile. */

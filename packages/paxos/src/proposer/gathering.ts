@@ -76,12 +76,6 @@ export class Gathering {
     for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.keptWaiting(peer, now);
   }
 
-  /** Postpones a deadline that has passed, because a missing promise is visibly arriving. */
-  prolong(attempt: Attempt<unknown>, now: Time): void {
-    if (attempt.gatherUntil === undefined || now < attempt.gatherUntil) return;
-    attempt.gatherUntil = now + this.#timing.statusMs;
-  }
-
   /** Whether the deadline has passed, so that the attempt goes on without the missing promises. */
   isOver(attempt: Attempt<unknown>, now: Time): boolean {
     if (attempt.gatherUntil === undefined || now < attempt.gatherUntil) return false;
