@@ -1790,7 +1790,7 @@ export const mutants = [
     name: 'a copy of an outcome in question that counts later',
     rule: 'a copy does not outvote the right server',
     file: 'src/comparison/judge.ts',
-    find: '    if (inQuestion <= copiedUpTo) return false;\n',
+    find: '    if (this.#firstUndecided() <= copiedUpTo) return false;\n',
     replace: '',
     killedBy: divergence('does not outvote the right server: a throw'),
   },
@@ -1841,6 +1841,14 @@ export const mutants = [
     find: 'this.#refuted.add(witness.server)',
     replace: 'this.#refuted.has(witness.server)',
     killedBy: comparison('does not outvote a healthy server before'),
+  },
+  {
+    name: 'a wrong server and its copies that refute the right ones',
+    rule: 'a copy does not outvote the right server',
+    file: 'src/comparison/judge.ts',
+    find: 'this.#firstUndecided() < height',
+    replace: 'this.#firstUndecided() < -height',
+    killedBy: comparison('refutes nobody while'),
   },
   {
     name: 'a server that stays refuted after it has replaced its state',

@@ -117,6 +117,21 @@ describe('a copy of a state that a majority has found wrong', () => {
     expect(settledUpTo()).toBe(1);
   });
 
+  test('refutes nobody while the block in which it went wrong is undecided', () => {
+    // This time, S1 is the wrong server, and S2 and S3 have copied its state after block 1.
+    const { comparison, config, hear } = setUp();
+    hear('S1');
+    for (const right of ['S4', 'S5']) hear(right, { throws: [] });
+    for (const copy of ['S2', 'S3']) hear(copy, { copiedUpTo: 1 });
+    expect(comparison.verdict).toBeUndefined();
+    config.members = [
+      ...config.members.filter(({ id }) => id !== 'S2'),
+      { ...config.members[0]!, id: 'S6', disk: 'S6' },
+    ];
+    hear('S6', { throws: [] });
+    expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 0, to: 1 });
+  });
+
   test('counts again once it has replaced its state', () => {
     const { comparison, hear, hearWrong, settle } = setUpRefutation();
     hearWrong();

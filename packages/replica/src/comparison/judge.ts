@@ -125,7 +125,7 @@ class Trial {
     const isSettled = common !== undefined && !(mine && differ(mine, common));
     if (isSettled) this.#settle(question, mine !== undefined);
     else this.#leaveOpen(question, answers, against);
-    if (isSettled && question.kind === 'outcomes') this.#refute(answers, common);
+    if (isSettled && question.kind === 'outcomes') this.#refute(question, answers, common);
     return undefined;
   }
 
@@ -153,11 +153,15 @@ class Trial {
     if (this.#refuted.has(witness.server)) return false;
     // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
     // it may have copied from the server that is wrong.
-    const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
-    if (inQuestion <= copiedUpTo) return false;
+    if (this.#firstUndecided() <= copiedUpTo) return false;
     // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
     // digest has matched this server's at or after the height of the copy.
     return !this.#case.hasDigests || witness.agreedAt >= copiedUpTo;
+  }
+
+  /** The lowest height whose outcomes this run or an earlier one has left undecided. */
+  #firstUndecided(): number {
+    return Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
   }
 
   #noteSameState(witness: Witness, height: number): void {
@@ -186,7 +190,9 @@ class Trial {
    * copied the wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3
    * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
    */
-  #refute(answers: readonly Answer[], settled: Observation): void {
+  #refute({ height }: Question, answers: readonly Answer[], settled: Observation): void {
+    // While an earlier block is undecided, the majority on this one may consist of a wrong server and its copies.
+    if (this.#firstUndecided() < height) return;
     for (const { witness, observation } of answers) {
       if (differ(settled, observation)) this.#refuted.add(witness.server);
     }
