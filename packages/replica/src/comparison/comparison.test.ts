@@ -64,6 +64,16 @@ describe('a block that two other members dispute', () => {
   });
 });
 
+test('a server that is wrong on one block still counts on the next, which it has computed itself', () => {
+  const { comparison, hear } = setUp();
+  const first = comparison.saved.own.throws[0]!;
+  hear('S1');
+  hear('S2', { throws: [] });
+  for (const right of ['S3', 'S4']) hear(right, { to: 1, throws: [first] });
+  for (const right of ['S3', 'S4']) hear(right, { throws: [first] });
+  expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 1, to: 2 });
+});
+
 describe('a copy of a state that a majority has found wrong', () => {
   /**
    * S2 is wrong from block 1 on, and S3 and S4 have copied its state. After a change of voters, S1, S5 and S6 settle

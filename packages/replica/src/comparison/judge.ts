@@ -16,7 +16,7 @@ export interface JudgeInput {
   readonly own: Evidence;
   /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
-  /** The witnesses whose outcomes a majority has found wrong. */
+  /** The witnesses that have copied a state whose outcomes a majority has found wrong. */
   readonly refuted: ReadonlySet<NodeId>;
   /** Whether a witness has reported from a disk that is still a member. */
   readonly isMember: (witness: Witness) => boolean;
@@ -153,15 +153,11 @@ class Trial {
     if (this.#refuted.has(witness.server)) return false;
     // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
     // it may have copied from the server that is wrong.
-    if (this.#firstUndecided() <= copiedUpTo) return false;
+    const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
+    if (inQuestion <= copiedUpTo) return false;
     // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
     // digest has matched this server's at or after the height of the copy.
     return !this.#case.hasDigests || witness.agreedAt >= copiedUpTo;
-  }
-
-  /** The lowest height whose outcomes this run or an earlier one has left undecided. */
-  #firstUndecided(): number {
-    return Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
   }
 
   #noteSameState(witness: Witness, height: number): void {
@@ -186,15 +182,14 @@ class Trial {
   }
 
   /**
-   * Keeps the servers that are wrong about a settled block from forming a majority on a later one. Say that S1 has
+   * Keeps the copies of a state that is wrong on a settled block from counting on a later one. Say that S1 has
    * copied the wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3
-   * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
+   * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there. S3 itself
+   * still counts, because it may be needed for a verdict against another server that goes wrong meanwhile.
    */
-  #refute({ height }: Question, answers: readonly Answer[], settled: Observation): void {
-    // While an earlier block is undecided, the majority on this one may consist of a wrong server and its copies.
-    if (this.#firstUndecided() < height) return;
+  #refute(question: Question, answers: readonly Answer[], settled: Observation): void {
     for (const { witness, observation } of answers) {
-      if (differ(settled, observation)) this.#refuted.add(witness.server);
+      if (hasCopied(witness, question) && differ(settled, observation)) this.#refuted.add(witness.server);
     }
   }
 
