@@ -239,9 +239,8 @@ export class Programs {
 
   /**
    * Whether a wrong state has spread to a majority of the voters, and no member can show where it went wrong. Without a
-   * digest, that takes a healthy member which was admitted before the spoilt block, because for a later member the
-   * absence of a throw in that block proves nothing. Say that S1 copies the wrong state of S3, and the healthy S2 loses
-   * its disk. S1 and S3 may then outvote a healthy S4 that has joined since (docs/operating/divergence.md).
+   * digest, only a healthy member that was admitted before the spoilt block can show that, because for a later member
+   * the absence of a throw in that block proves nothing. docs/operating/divergence.md has an example.
    */
   get #mayCopiesOutvote(): boolean {
     const spoiltHeight = this.#spoiltHeight;

@@ -11,7 +11,7 @@ export interface ExtraClauses {
   readonly writes: readonly Operation[];
 }
 
-/** What a caller adds to the write that queues a run. */
+/** `RunQueue` adds these conditions and writes to the transaction that queues a run or records it as skipped. */
 export interface QueueClauses extends ExtraClauses {
   /** The time to record as the run's `queuedAt`. By default, it is the time of the write. */
   readonly queuedAt?: number;
