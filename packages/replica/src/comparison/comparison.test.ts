@@ -17,7 +17,7 @@ function setUp() {
     const evidence = { from: 0, to: 2, throws: [first!, second!], gaps: [], digests: [], copiedUpTo: 0 };
     comparison.hear(server, { ...evidence, disk: server, isVoter: true, quorum: 3, retractedUpTo: 0, ...fields });
   };
-  return { comparison, config, hear, second: second!, settledUpTo: () => comparison.saved.own.from };
+  return { comparison, self, config, hear, second: second!, settledUpTo: () => comparison.saved.own.from };
 }
 
 describe('an outcome that a voter has copied from a snapshot', () => {
@@ -127,11 +127,32 @@ describe('a copy of a state that a majority has found wrong', () => {
     expect(settledUpTo()).toBe(1);
   });
 
+  test('does not keep a later block open, where it would outvote a healthy server after a restart', () => {
+    const { comparison, self, hear, hearWrong, settle } = setUpRefutation(['S2', 'S3', 'S4']);
+    hearWrong();
+    settle();
+    hear('S6');
+    const restarted = new Comparison(self, comparison.saved);
+    restarted.hear('S1', comparison.saved.witnesses.find(({ server }) => server === 'S1')!.report);
+    expect([restarted.verdict, restarted.saved.own.from]).toEqual([undefined, 2]);
+  });
+
+  test('counts beside a healthy server against a server that goes wrong later', () => {
+    const { comparison, hear, hearWrong, settle } = setUpRefutation();
+    hearWrong();
+    settle();
+    comparison.addBlock(3, [0]);
+    for (const copy of ['S3', 'S4']) hear(copy, { from: 2, to: 3, throws: [], copiedUpTo: 1 });
+    hear('S6', { from: 2, to: 3, throws: [] });
+    expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 2, to: 3 });
+  });
+
   test('refutes nobody while the block in which it went wrong is undecided', () => {
     // This time, S1 is the wrong server, and S2 and S3 have copied its state after block 1.
     const { comparison, config, hear } = setUp();
     hear('S1');
     for (const right of ['S4', 'S5']) hear(right, { throws: [] });
+    hear('S6', { throws: [], isVoter: false });
     for (const copy of ['S2', 'S3']) hear(copy, { copiedUpTo: 1 });
     expect(comparison.verdict).toBeUndefined();
     config.members = [

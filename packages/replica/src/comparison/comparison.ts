@@ -64,7 +64,7 @@ export class Comparison {
   #evidence: Evidence;
   #height: number;
   #witnesses: readonly Witness[];
-  /** See `JudgeInput.refuted`. It is not saved, because a refuted server normally reports its verdict within seconds. */
+  /** See `JudgeInput.refuted`. It is not saved, because a refuted member normally reports its verdict within seconds. */
   #refuted = new Set<NodeId>();
   #matchedAt: number;
 

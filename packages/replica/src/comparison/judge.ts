@@ -16,7 +16,7 @@ export interface JudgeInput {
   readonly own: Evidence;
   /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
-  /** The witnesses that have copied a state whose outcomes a majority has found wrong. */
+  /** The witnesses whose outcomes a majority has found wrong. */
   readonly refuted: ReadonlySet<NodeId>;
   /** Whether a witness has reported from a disk that is still a member. */
   readonly isMember: (witness: Witness) => boolean;
@@ -116,12 +116,12 @@ class Trial {
     const independent = against.filter((answer) => this.#isIndependent(answer, question));
     // A verdict needs a majority with one and the same answer. Servers that differ from this server, but also from each
     // other, do not show who is right.
-    if (sharedBy(quorum, independent)) return this.#differenceAt(question);
+    if (this.#sharedBy(quorum, independent)) return this.#differenceAt(question);
 
     const matching = others.filter(({ observation }) => mine && agree(mine, observation));
     if (question.kind === 'digest') for (const { witness } of matching) this.#noteSameState(witness, question.height);
     const votes = answers.filter(({ witness }) => witness.report.isVoter && !hasCopied(witness, question));
-    const common = sharedBy(quorum, votes);
+    const common = this.#sharedBy(quorum, votes);
     const isSettled = common !== undefined && !(mine && differ(mine, common));
     if (isSettled) this.#settle(question, mine !== undefined);
     else this.#leaveOpen(question, answers, against);
@@ -150,14 +150,29 @@ class Trial {
   #isIndependent({ witness, observation }: Answer, { height }: Question): boolean {
     const { isVoter, copiedUpTo } = witness.report;
     if (!isVoter || !observation.isComplete || height <= copiedUpTo) return false;
-    if (this.#refuted.has(witness.server)) return false;
     // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
     // it may have copied from the server that is wrong.
-    const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
-    if (inQuestion <= copiedUpTo) return false;
+    if (this.#firstUndecided() <= copiedUpTo) return false;
     // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
     // digest has matched this server's at or after the height of the copy.
     return !this.#case.hasDigests || witness.agreedAt >= copiedUpTo;
+  }
+
+  /** The lowest height whose outcomes this run or an earlier one has left undecided. */
+  #firstUndecided(): number {
+    return Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
+  }
+
+  /**
+   * Returns an observation on which at least `count` of the answers agree, if there is one. Refuted witnesses count
+   * only beside one that is not refuted: they may share a wrong state, but may also be needed for a majority against
+   * another server that goes wrong meanwhile.
+   */
+  #sharedBy(count: number, answers: readonly Answer[]): Observation | undefined {
+    const isShared = (one: Answer): boolean =>
+      answers.filter((other) => agree(one.observation, other.observation)).length >= count;
+    const unrefuted = answers.filter(({ witness }) => !this.#refuted.has(witness.server));
+    return unrefuted.find(isShared)?.observation;
   }
 
   #noteSameState(witness: Witness, height: number): void {
@@ -182,14 +197,15 @@ class Trial {
   }
 
   /**
-   * Keeps the copies of a state that is wrong on a settled block from counting on a later one. Say that S1 has
+   * Keeps the servers that are wrong about a settled block from forming a majority on a later one. Say that S1 has
    * copied the wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3
-   * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there. S3 itself
-   * still counts, because it may be needed for a verdict against another server that goes wrong meanwhile.
+   * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
    */
-  #refute(question: Question, answers: readonly Answer[], settled: Observation): void {
+  #refute({ height }: Question, answers: readonly Answer[], settled: Observation): void {
+    // While an earlier block is undecided, the majority on this one may consist of a wrong server and its copies.
+    if (this.#firstUndecided() < height) return;
     for (const { witness, observation } of answers) {
-      if (hasCopied(witness, question) && differ(settled, observation)) this.#refuted.add(witness.server);
+      if (differ(settled, observation)) this.#refuted.add(witness.server);
     }
   }
 
@@ -220,12 +236,6 @@ class Trial {
     const differences = [...this.#witnesses.values()].flatMap(({ difference }) => difference ?? []);
     return differences.filter((difference) => kind === undefined || difference.kind === kind);
   }
-}
-
-/** Returns an observation on which at least `count` of the answers agree, if there is one. */
-function sharedBy(count: number, answers: readonly Answer[]): Observation | undefined {
-  const observations = answers.map(({ observation }) => observation);
-  return observations.find((one) => observations.filter((other) => agree(one, other)).length >= count);
 }
 
 function hasContradiction(answers: readonly Answer[]): boolean {
