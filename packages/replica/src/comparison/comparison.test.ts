@@ -4,10 +4,10 @@ import type { Report } from '../encoding/report.js';
 import { Comparison, comparisonFrom } from './comparison.js';
 
 /** The comparison of S1, one of five voters. A command threw in each of its blocks 1 and 2. */
-function setUp() {
+function setUp(hasDigests = false) {
   const voter = (id: string): Member => ({ id, address: id, role: 'voter', disk: id, since: 0, replaces: false });
   const config = { height: 0, members: ['S1', 'S2', 'S3', 'S4', 'S5'].map(voter) };
-  const self = { id: 'S1', disk: 'S1', version: null, hasDigests: false, config: () => config };
+  const self = { id: 'S1', disk: 'S1', version: null, hasDigests, config: () => config };
   const comparison = new Comparison(self, comparisonFrom(0));
   comparison.addBlock(1, [0]);
   comparison.addBlock(2, [0]);
@@ -69,9 +69,42 @@ test('a server that is wrong on one block still counts on the next, which it has
   const first = comparison.saved.own.throws[0]!;
   hear('S1');
   hear('S2', { throws: [] });
+  hear('S5', { throws: [], to: 1, copiedUpTo: 1 });
   for (const right of ['S3', 'S4']) hear(right, { to: 1, throws: [first] });
   for (const right of ['S3', 'S4']) hear(right, { throws: [first] });
   expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 1, to: 2 });
+});
+
+describe('healthy servers that a wrong server and its copies have outvoted', () => {
+  /** S1 goes wrong in block 1 without a trace, and S2 and S3 copy it. They settle block 2 against S4, S5 and S6. */
+  function setUpWrongMajority({ hasDigests, hasRightCopy }: { hasDigests: boolean; hasRightCopy: boolean }) {
+    const all = setUp(hasDigests);
+    const { comparison, hear, second } = all;
+    const first = comparison.saved.own.throws[0]!;
+    for (const server of ['S1', 'S4', 'S5']) hear(server, { to: 1, throws: [first] });
+    for (const right of ['S4', 'S5']) hear(right, { from: 1, throws: [] });
+    hear('S6', { from: 1, throws: [], isVoter: false });
+    if (hasRightCopy) hear('S7', { from: 1, throws: [], isVoter: false, copiedUpTo: 2 });
+    hear('S1', { from: 1, throws: [second] });
+    for (const copy of ['S2', 'S3']) hear(copy, { from: 1, throws: [second], copiedUpTo: 1 });
+    return all;
+  }
+
+  test('still give it a verdict later, if each has computed the block', () => {
+    const { comparison, hear } = setUpWrongMajority({ hasDigests: false, hasRightCopy: false });
+    comparison.addBlock(3, [0]);
+    for (const right of ['S4', 'S5', 'S6']) hear(right, { from: 2, to: 3, throws: [] });
+    expect(comparison.verdict).toEqual({ kind: 'outcomes', from: 2, to: 3 });
+  });
+
+  test('still give it a verdict by their digests, even if one more server has copied their state', () => {
+    const { comparison, hear } = setUpWrongMajority({ hasDigests: true, hasRightCopy: true });
+    comparison.addBlock(3, []);
+    comparison.addDigest(3, 'wrong');
+    const digests = [{ height: 3, version: null, hash: 'right' }];
+    for (const right of ['S4', 'S5', 'S6']) hear(right, { from: 2, to: 3, throws: [], digests });
+    expect(comparison.verdict).toEqual({ kind: 'digest', from: 0, to: 3 });
+  });
 });
 
 describe('a copy of a state that a majority has found wrong', () => {
@@ -153,6 +186,7 @@ describe('a copy of a state that a majority has found wrong', () => {
     hear('S1');
     for (const right of ['S4', 'S5']) hear(right, { throws: [] });
     hear('S6', { throws: [], isVoter: false });
+    hear('S7', { throws: [], isVoter: false, copiedUpTo: 2 });
     for (const copy of ['S2', 'S3']) hear(copy, { copiedUpTo: 1 });
     expect(comparison.verdict).toBeUndefined();
     config.members = [

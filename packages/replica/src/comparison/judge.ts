@@ -16,7 +16,7 @@ export interface JudgeInput {
   readonly own: Evidence;
   /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
-  /** The witnesses whose outcomes a majority has found wrong. */
+  /** The witnesses that may share a state whose outcomes a majority has found wrong. See `Trial.#refute`. */
   readonly refuted: ReadonlySet<NodeId>;
   /** Whether a witness has reported from a disk that is still a member. */
   readonly isMember: (witness: Witness) => boolean;
@@ -197,16 +197,20 @@ class Trial {
   }
 
   /**
-   * Keeps the servers that are wrong about a settled block from forming a majority on a later one. Say that S1 has
+   * Keeps a wrong server and its copies from forming a majority once the wrong block is settled. Say that S1 has
    * copied the wrong state of S3, and a change of voters lets S2 and S4 settle the block against them. Until S1 and S3
    * report their verdicts, their reports still agree on the later blocks, and must not outvote S4 there.
    */
-  #refute({ height }: Question, answers: readonly Answer[], settled: Observation): void {
+  #refute(question: Question, answers: readonly Answer[], settled: Observation): void {
+    // With digests, a copy of a wrong state never counts against a healthy server: see `#isIndependent`.
+    if (this.#case.hasDigests) return;
     // While an earlier block is undecided, the majority on this one may consist of a wrong server and its copies.
-    if (this.#firstUndecided() < height) return;
-    for (const { witness, observation } of answers) {
-      if (differ(settled, observation)) this.#refuted.add(witness.server);
-    }
+    if (this.#firstUndecided() < question.height) return;
+    const outvoted = answers.filter(({ observation }) => differ(settled, observation));
+    // Servers that have each computed the block share no state. They may even be right, if this server and its own
+    // copies have outvoted them.
+    if (!outvoted.some(({ witness }) => hasCopied(witness, question))) return;
+    for (const { witness } of outvoted) this.#refuted.add(witness.server);
   }
 
   #leaveOpen(question: Question, answers: readonly Answer[], against: readonly Answer[]): void {
