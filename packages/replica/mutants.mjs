@@ -1347,6 +1347,14 @@ export const mutants = [
     killedBy: members('is recorded for good'),
   },
   {
+    name: 'a record of an empty disk that stops the disk that the log names',
+    rule: 'empty disks cannot stop the disks that they stand in for',
+    file: multi('identity'),
+    find: ' && !isNamedByLog',
+    replace: '',
+    killedBy: members('is confirmed when it returns'),
+  },
+  {
     name: 'a record of a disk that is not written',
     rule: 'a second disk meets a founder that knows the first',
     file: multi('identity'),

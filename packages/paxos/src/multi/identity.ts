@@ -340,7 +340,10 @@ export class Identity {
     // A record is normally final. But a server that is not admitted yet may have recorded an empty disk on which the
     // peer was started by mistake. It corrects the record when the peer's admitted disk introduces itself.
     const mayCorrect = this.isNew && since === 0;
-    if (recorded !== undefined && !mayCorrect) return recorded;
+    // If that introduction comes only after this server's admission, the log must name the disk. A peer that lacks that
+    // block still introduces itself, and would stop on hearing of the empty disk.
+    const isNamedByLog = memberOf(this.#context.log.head.config, id)?.disk === disk;
+    if (recorded !== undefined && !mayCorrect && !isNamedByLog) return recorded;
     this.#recorded.set(id, disk);
     this.#context.effects.put(multiKeys.peer(id), { type: 'peer', id, disk });
     return disk;

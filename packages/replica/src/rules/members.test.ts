@@ -305,6 +305,24 @@ describe("a founder's disk", () => {
     expect(s.sent('acquainted')).toMatchObject([{ disk: 'first' }]);
   });
 
+  describe('that a block has named, although this server has recorded an empty stand-in', () => {
+    function answerTo(disk: string) {
+      const s = new LoneServer();
+      s.receive('S2', { type: 'introduce', founders }, { disk: 'stand-in', since: undefined });
+      s.learn({ members: s.membersWith('S2', { disk: 'named' }) });
+      s.receive('S2', { type: 'introduce', founders }, { disk, since: 0 });
+      return s.sent('acquainted').at(-1)?.disk;
+    }
+
+    test('is confirmed when it returns with a log that lacks the block', () => {
+      expect(answerTo('named')).toBe('named');
+    });
+
+    test('gives no other disk of its server a confirmation', () => {
+      expect(answerTo('other')).toBe('stand-in');
+    });
+  });
+
   test('is not recorded by a server with other founders', () => {
     const s = new LoneServer();
     s.receive('S2', { type: 'introduce', founders: 'S1 S2' }, { since: undefined });
