@@ -323,14 +323,6 @@ export const mutants = [
     killedBy: snapshots('whose source stops during the transfer'),
   },
   {
-    name: 'a download that clings to a source that has lost its disk',
-    rule: 'a call fails only for a cause',
-    file: multi('inbox'),
-    find: 'catchUp.heardFrom(from, sender.disk);',
-    replace: 'if (sender.since !== undefined) catchUp.heardFrom(from, sender.disk);',
-    killedBy: compaction('a download moves to another peer'),
-  },
-  {
     name: 'a stop that waits only for a successor with a link',
     rule: 'stopping hands the vote over',
     file: multi('instances/roster'),

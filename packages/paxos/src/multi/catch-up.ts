@@ -60,15 +60,10 @@ export class CatchUp {
     this.#ask(peer, { type: 'fetch', from: log.head.height + 1 });
   }
 
-  /**
-   * Ends the download if its source now runs on another disk, which lacks the snapshot. Without this, the download would
-   * first use up its attempts. Call this for every message, before `receive`, even if the sender is no member.
-   */
-  heardFrom(peer: NodeId, disk: string): void {
-    if (this.#download?.from === peer && this.#download.disk !== disk) this.#end();
-  }
-
   receive(from: NodeId, message: Message<'fetch' | 'blocks' | 'offer' | 'pull' | 'chunk'>): void {
+    const { disk } = message.sender;
+    // The source was replaced, and its snapshot is gone. Without this, the download would first use up its attempts.
+    if (this.#download?.from === from && this.#download.disk !== disk) this.#end();
     switch (message.type) {
       case 'fetch':
         return this.#serveBlocks(from, message.from);
@@ -77,7 +72,7 @@ export class CatchUp {
       case 'blocks':
         return this.#takeBlocks(from, message.blocks);
       case 'offer':
-        return this.#takeOffer(from, message.sender.disk, message.manifest);
+        return this.#takeOffer(from, disk, message.manifest);
       case 'chunk':
         return this.#takeChunk(from, message);
     }

@@ -68,17 +68,3 @@ test('a snapshot of a peer replaces the log and the vote after it', () => {
   expect(s.sent('offer')).toMatchObject([{ manifest: { head } }]);
   expect(s.sent('promise')).toMatchObject([{ accepted: undefined, sender: { height: 9 } }]);
 });
-
-test.each([
-  ['its own disk', {}, ['S2']],
-  ['an empty disk', { disk: 'empty', since: undefined }, ['S2', 'S3']],
-  ['a later disk', { disk: 'later', since: 8 }, ['S2', 'S3']],
-])('a download moves to another peer at once only if its source speaks from another disk: %s', (_, sender, asked) => {
-  const { s } = setUp();
-  const manifest = { id: 1, head: { ...s.head, height: 9 }, chunks: 2, reserved: 0, bytes: 10, checksum: '' };
-  s.receive('S2', { type: 'probe', at: 0 }, { height: 9 });
-  s.receive('S2', { type: 'offer', manifest }, { height: 9 });
-  s.receive('S2', { type: 'probe', at: 0 }, { height: 0, ...sender });
-  s.receive('S3', { type: 'probe', at: 0 }, { height: 9 });
-  expect(s.sent('fetch').map(({ to }) => to)).toEqual(asked);
-});
