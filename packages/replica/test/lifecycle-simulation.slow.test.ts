@@ -13,3 +13,7 @@ test('a replacement without a cluster id answers no old heartbeat of a former cl
 test('an initial member returns on its own disk, although a peer first met an empty one in its place', () => {
   simulate(replicaLifecycle, { from: 170_722_900, to: 170_722_900, complete: false });
 }, 60_000);
+
+test('writes go on when the source of a snapshot returns on an empty disk during the download', () => {
+  simulate(replicaLifecycle, { from: 170_723_104, to: 170_723_104, complete: false });
+}, 60_000);

@@ -26,6 +26,8 @@ interface Download {
   readonly from: NodeId;
   /** The disk of that peer. Each disk numbers its own snapshots, so the manifest's id means nothing to another one. */
   readonly disk: string;
+  /** The disk that has sent the latest message under that peer's id. */
+  latestDisk: string;
   readonly manifest: Manifest;
   readonly draft: Draft;
   /** How often the present chunk has been asked for again. */
@@ -58,6 +60,16 @@ export class CatchUp {
     if (this.#request || (peers.get(peer)?.height ?? 0) <= log.head.height) return;
     if (this.#behind?.height !== log.head.height) this.#behind = { height: log.head.height, at: this.#context.now };
     this.#ask(peer, { type: 'fetch', from: log.head.height + 1 });
+  }
+
+  /**
+   * Notes which disk runs under a peer's id. Call this for every message, even from a disk that is not admitted. One such
+   * message does not end a download, because the source may still be running too.
+   *
+   * @internal
+   */
+  heardFrom(peer: NodeId, disk: string): void {
+    if (this.#download?.from === peer) this.#download.latestDisk = disk;
   }
 
   receive(from: NodeId, message: Message<'fetch' | 'blocks' | 'offer' | 'pull' | 'chunk'>): void {
@@ -118,7 +130,7 @@ export class CatchUp {
     }
     if (!this.#request || now - this.#request.waitsFrom < timeoutMs) return;
     const download = this.#download;
-    if (!download || this.#hasBetterSourceThan(download.from)) return this.#end();
+    if (!download || this.#hasBetterSource(download)) return this.#end();
     download.attempts++;
     if (download.attempts < pullAttempts) this.#pull(download);
     else this.#end();
@@ -131,13 +143,13 @@ export class CatchUp {
   }
 
   /**
-   * Whether the link to the snapshot's source is down, while a connected peer is also ahead of this server. Without
-   * such a peer it is better to wait for the source, and keep the chunks received so far.
+   * Whether the link to the snapshot's source is down or leads to another disk, while another connected peer is also
+   * ahead of this server. Without such a peer it is better to wait for the source, and keep the chunks received so far.
    */
-  #hasBetterSourceThan(source: NodeId): boolean {
+  #hasBetterSource({ from, disk, latestDisk }: Download): boolean {
     const { log, linked, peers } = this.#context;
-    if (linked.has(source)) return false;
-    return [...linked].some((peer) => (peers.get(peer)?.height ?? 0) > log.head.height);
+    if (linked.has(from) && latestDisk === disk) return false;
+    return [...linked].some((peer) => peer !== from && (peers.get(peer)?.height ?? 0) > log.head.height);
   }
 
   #serveBlocks(to: NodeId, from: number): void {
@@ -206,7 +218,8 @@ export class CatchUp {
     if (this.#request?.to !== from || manifest.id <= (this.#download?.manifest.id ?? 0)) return;
     this.#end();
     if (manifest.head.height <= this.#context.log.head.height) return;
-    this.#download = { from, disk, manifest, draft: this.#context.snapshots.begin(), attempts: 0, isLinkSlow: false };
+    const draft = this.#context.snapshots.begin();
+    this.#download = { from, disk, latestDisk: disk, manifest, draft, attempts: 0, isLinkSlow: false };
     this.#pull(this.#download);
   }
 

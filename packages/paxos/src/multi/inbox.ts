@@ -40,9 +40,10 @@ export class Inbox {
 
   deliver(from: NodeId, message: Message, unproven: readonly NodeId[] = []): void {
     const { self, identity } = this.#context;
-    const { election, founding } = this.#parts;
+    const { catchUp, election, founding } = this.#parts;
     const { sender } = message;
     if (from === self) return this.#dispatch(from, message, true);
+    catchUp.heardFrom(from, sender.disk);
     // Any disk that was ever admitted proves that a cluster exists.
     if (sender.since !== undefined) founding.sawMember();
     const trust = identity.trust(from, sender);

@@ -1,6 +1,6 @@
 // The safety rules for storing snapshots, and for deleting what they replace.
 import { createHash } from 'node:crypto';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { ballot, LoneServer } from '../../test/lone-server.js';
 
 /** A server with three blocks, which keeps none behind a snapshot. */
@@ -67,4 +67,46 @@ test('a snapshot of a peer replaces the log and the vote after it', () => {
   s.receive('S3', { type: 'prepare', ballot: ballot(2, 'S3') });
   expect(s.sent('offer')).toMatchObject([{ manifest: { head } }]);
   expect(s.sent('promise')).toMatchObject([{ accepted: undefined, sender: { height: 9 } }]);
+});
+
+describe("a download whose source's id is used by an empty disk", () => {
+  const probe = { type: 'probe', at: 0 } as const;
+  const fromEmptyDisk = { disk: 'empty', since: undefined, height: 0 };
+
+  /** A server that has asked S2 for the first chunk of a snapshot, and has then heard from the empty disk. */
+  function download() {
+    const { s } = setUp();
+    const manifest = { id: 1, head: { ...s.head, height: 9 }, chunks: 2, reserved: 0, bytes: 10, checksum: '' };
+    s.receive('S2', probe, { height: 9 });
+    s.receive('S2', { type: 'offer', manifest }, { height: 9 });
+    s.receive('S2', probe, fromEmptyDisk);
+    const requests = () => [...s.sent('pull'), ...s.sent('fetch').slice(1)].map(({ type, to }) => `${type} ${to}`);
+    const timeOut = () => s.tick(1.5 * s.context.timeoutMs);
+    return { s, requests, timeOut };
+  }
+
+  test('moves to another peer after one timeout', () => {
+    const { s, requests, timeOut } = download();
+    s.receive('S3', probe, { height: 9 });
+    expect(requests()).toEqual(['pull S2']);
+    timeOut();
+    s.receive('S3', probe, { height: 9 });
+    expect(requests()).toEqual(['pull S2', 'fetch S3']);
+  });
+
+  test('goes on waiting if no other peer is ahead', () => {
+    const { s, requests, timeOut } = download();
+    s.receive('S3', probe);
+    timeOut();
+    expect(requests()).toEqual(['pull S2', 'pull S2']);
+  });
+
+  test('goes on while the source still answers', () => {
+    const { s, requests, timeOut } = download();
+    s.receive('S3', probe, { height: 9 });
+    s.receive('S2', { type: 'chunk', id: 1, index: 0, data: Buffer.from('first') }, { height: 9 });
+    timeOut();
+    expect(s.sent('pull').map(({ index }) => index)).toEqual([0, 1, 1]);
+    expect(requests()).not.toContain('fetch S3');
+  });
 });
