@@ -42,6 +42,14 @@ export class DiskKeeper {
     return this.#replacements.of(replacement.node)!.disk !== before?.disk;
   }
 
+  /** The replacements that the disk at this place holds. */
+  replacementsAt(place: Place): Replacement[] {
+    return this.#cluster.nodes.flatMap((node) => {
+      const record = this.#record(place, registerKeys.replacement(node));
+      return record?.kind === 'replacement' ? [{ ...record, node }] : [];
+    });
+  }
+
   /** Notes that a fault or the operator takes away the node's disk, or some of its contents. */
   strike(node: NodeId): void {
     this.#struck.add(node);
@@ -85,10 +93,7 @@ export class DiskKeeper {
   /** Whether these peers know that a replacement or recovery of the node has begun, and none knows that it has ended. */
   isUnfinished(node: NodeId, peers: readonly NodeId[]): boolean {
     const known = new Configuration();
-    for (const peer of peers) {
-      const record = this.#record(this.#cluster.placeOf(peer), registerKeys.replacement(node));
-      if (record?.kind === 'replacement') known.merge([{ ...record, node }]);
-    }
+    for (const peer of peers) known.merge(this.replacementsAt(this.#cluster.placeOf(peer)));
     return known.of(node)?.done === false;
   }
 

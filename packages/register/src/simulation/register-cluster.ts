@@ -5,10 +5,8 @@ import { SlowLinks } from '@synod/simulator/internal/slow-links';
 import { groupsAmong } from '../layout/groups.js';
 import { numberOf, patternsIn, setsIn, stageOf, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
-import type { Replacement } from '../membership/configuration.js';
 import { defaultLimits, defaultTiming, type RegisterOptions, type Replication } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { nameInKey } from '../replica/records.js';
 import { tagOf } from '../timestamp.js';
 import { answerOf, valueOf, type Excuse, type RareAnswer, type registerAnswers } from './answers.js';
 import { ColdKeys } from './cold-keys.js';
@@ -136,6 +134,8 @@ export class RegisterCluster {
       definition: (place, random) => {
         const self = nodeAt(place);
         waitingDisks.restart(place);
+        // A crash may have come between a write and the release of its step.
+        this.#noteReplacements(place);
         const neighbourhood = new Neighbourhood(place, nodes, spares.map(sparePlace), !founders.includes(self));
         return neighbourhood.house(
           registerMachine({
@@ -304,12 +304,12 @@ export class RegisterCluster {
       ...checks,
       released: (output, input, ...rest) => {
         checks.released?.(output, input, ...rest);
+        if (output.persist.some(({ value }) => value?.kind === 'replacement')) this.#noteReplacements(place);
         if (output.send.some(({ message }) => message.type === 'ack')) this.#disks.served(place);
       },
       stepped: (input, output, now) => {
         checks.stepped?.(input, output, now);
-        for (const { key, value } of output.persist) {
-          if (value?.kind === 'replacement') this.#noteReplacement({ ...value, node: nameInKey(key) });
+        for (const { value } of output.persist) {
           const layout = value?.kind === 'node' ? value.layouts?.layout : undefined;
           if (!layout || !this.#layouts!.stored(place, layout)) continue;
           // A node that leaves a set, loses its disk and comes back holds less than it once acknowledged.
@@ -319,11 +319,17 @@ export class RegisterCluster {
     };
   }
 
-  #noteReplacement(replacement: Replacement): void {
-    const isNewDisk = this.#disks.stored(replacement);
-    // A disk that replaces a lost one by itself (`isClaim`) copies from only a majority, so it may lack an unfinished
-    // write that the former disk acknowledged.
-    if (isNewDisk && replacement.isClaim) this.#checker.forget(replacement.node);
+  /**
+   * Notes the replacements that are durable at this place. One whose write has failed supersedes no disk, because no
+   * node will ever know of it.
+   */
+  #noteReplacements(place: Place): void {
+    for (const replacement of this.#disks.replacementsAt(place)) {
+      const isNewDisk = this.#disks.stored(replacement);
+      // A disk that replaces a lost one by itself (`isClaim`) copies from only a majority, so it may lack an unfinished
+      // write that the former disk acknowledged.
+      if (isNewDisk && replacement.isClaim) this.#checker.forget(replacement.node);
+    }
   }
 
   get isReplacing(): boolean {
