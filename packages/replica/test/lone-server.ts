@@ -106,6 +106,12 @@ export class LoneServer {
     this.#input({ kind: 'deliver', from, message: { ...body, sender: { ...usual, ...sender } } });
   }
 
+  /** Closes the link to a peer, and opens it again. */
+  reconnect(peer: string): void {
+    this.#input({ kind: 'link', peer, up: false });
+    this.#input({ kind: 'link', peer, up: true });
+  }
+
   /** Gives the log a command, whose result appears in the returned object. */
   invoke(command: MultiProtocol['command']) {
     const end: { result?: Result } = {};

@@ -143,13 +143,16 @@ export class CatchUp {
   }
 
   /**
-   * Whether the link to the snapshot's source is down or leads to another disk, while another connected peer is also
-   * ahead of this server. Without such a peer it is better to wait for the source, and keep the chunks received so far.
+   * Whether the link to the snapshot's source is down or leads to another disk, while a connected peer is also ahead of
+   * this server. Without such a peer it is better to wait for the source, and keep the chunks received so far.
    */
   #hasBetterSource({ from, disk, latestDisk }: Download): boolean {
     const { log, linked, peers } = this.#context;
-    if (linked.has(from) && latestDisk === disk) return false;
-    return [...linked].some((peer) => peer !== from && (peers.get(peer)?.height ?? 0) > log.head.height);
+    // A peer is forgotten when its link goes down. If the source is still known, it may be running beside the other
+    // disk, and be silent only because a chunk is slow.
+    const isDisplaced = latestDisk !== disk && !peers.has(from);
+    if (linked.has(from) && !isDisplaced) return false;
+    return [...linked].some((peer) => (peers.get(peer)?.height ?? 0) > log.head.height);
   }
 
   #serveBlocks(to: NodeId, from: number): void {

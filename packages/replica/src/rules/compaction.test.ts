@@ -69,44 +69,49 @@ test('a snapshot of a peer replaces the log and the vote after it', () => {
   expect(s.sent('promise')).toMatchObject([{ accepted: undefined, sender: { height: 9 } }]);
 });
 
-describe("a download whose source's id is used by an empty disk", () => {
+describe('a download whose pull gets no answer', () => {
   const probe = { type: 'probe', at: 0 } as const;
   const fromEmptyDisk = { disk: 'empty', since: undefined, height: 0 };
 
-  /** A server that has asked S2 for the first chunk of a snapshot, and has then heard from the empty disk. */
+  /** A server that has asked S2 for the first chunk of a snapshot. */
   function download() {
     const { s } = setUp();
     const manifest = { id: 1, head: { ...s.head, height: 9 }, chunks: 2, reserved: 0, bytes: 10, checksum: '' };
     s.receive('S2', probe, { height: 9 });
     s.receive('S2', { type: 'offer', manifest }, { height: 9 });
-    s.receive('S2', probe, fromEmptyDisk);
-    const requests = () => [...s.sent('pull'), ...s.sent('fetch').slice(1)].map(({ type, to }) => `${type} ${to}`);
-    const timeOut = () => s.tick(1.5 * s.context.timeoutMs);
-    return { s, requests, timeOut };
+    /** Lets the pull time out while S3 is at this height, and returns the requests that follow. */
+    const requestsAfterTimeout = (height: number) => {
+      s.receive('S3', probe, { height });
+      s.tick(1.5 * s.context.timeoutMs);
+      s.receive('S3', probe, { height });
+      return [...s.sent('pull').slice(1), ...s.sent('fetch').slice(1)].map(({ type, to }) => `${type} ${to}`);
+    };
+    return { s, requestsAfterTimeout };
   }
 
-  test('moves to another peer after one timeout', () => {
-    const { s, requests, timeOut } = download();
-    s.receive('S3', probe, { height: 9 });
-    expect(requests()).toEqual(['pull S2']);
-    timeOut();
-    s.receive('S3', probe, { height: 9 });
-    expect(requests()).toEqual(['pull S2', 'fetch S3']);
+  test('moves to another peer after one timeout, if its source has returned on an empty disk', () => {
+    const { s, requestsAfterTimeout } = download();
+    s.reconnect('S2');
+    s.receive('S2', probe, fromEmptyDisk);
+    expect(requestsAfterTimeout(9)).toEqual(['fetch S3']);
   });
 
-  test('goes on waiting if no other peer is ahead', () => {
-    const { s, requests, timeOut } = download();
-    s.receive('S3', probe);
-    timeOut();
-    expect(requests()).toEqual(['pull S2', 'pull S2']);
+  test('keeps its source if no other peer is ahead', () => {
+    const { s, requestsAfterTimeout } = download();
+    s.reconnect('S2');
+    s.receive('S2', probe, fromEmptyDisk);
+    expect(requestsAfterTimeout(s.head.height)).toEqual(['pull S2']);
   });
 
-  test('goes on while the source still answers', () => {
-    const { s, requests, timeOut } = download();
-    s.receive('S3', probe, { height: 9 });
-    s.receive('S2', { type: 'chunk', id: 1, index: 0, data: Buffer.from('first') }, { height: 9 });
-    timeOut();
-    expect(s.sent('pull').map(({ index }) => index)).toEqual([0, 1, 1]);
-    expect(requests()).not.toContain('fetch S3');
+  test('keeps a source that has only reconnected', () => {
+    const { s, requestsAfterTimeout } = download();
+    s.reconnect('S2');
+    expect(requestsAfterTimeout(9)).toEqual(['pull S2']);
+  });
+
+  test('keeps a source that may still be running beside an empty disk', () => {
+    const { s, requestsAfterTimeout } = download();
+    s.receive('S2', probe, fromEmptyDisk);
+    expect(requestsAfterTimeout(9)).toEqual(['pull S2']);
   });
 });
