@@ -2,11 +2,12 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { setTimeout } from 'node:timers';
 
+/** Above every port that `fetch` and browsers refuse to connect to. The highest of those is 10,080. */
+const lowest = 10_081;
 /**
  * Below those that systems give to outgoing connections (32,768 to 60,999 on Linux, 49,152 and above elsewhere): one of
  * these could be gone before a server listens there, or while it is down.
  */
-const lowest = 10_000;
 const highest = 32_767;
 
 const reservationMs = 120_000;
