@@ -1,25 +1,51 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from '@jest/globals';
-import { LookupTimeout } from './lookup-timeout.js';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { LookupTimeout, wasBusySince } from './lookup-timeout.js';
 
-test('who was too busy to hear an answer waits longer for the next one, until there is one or it was not that', async () => {
-  const patience = new LookupTimeout();
-  const times: (number | undefined)[] = [];
-  const ask = (outcome: () => Promise<void>) =>
-    patience
-      .within(({ timeoutMs }) => {
-        times.push(timeoutMs);
-        return outcome();
-      })
-      .catch(() => {});
-  const toil = async (): Promise<void> => {
-    for (const end = performance.now() + 20; performance.now() < end;);
+afterEach(() => {
+  jest.restoreAllMocks();
+});
+
+/** Replaces the event loop's counters, because a stall of the machine makes a real wait count as work. */
+function fakeEventLoop() {
+  const totals = { idle: 0, active: 0 };
+  jest.spyOn(performance, 'eventLoopUtilization').mockImplementation((since) => {
+    const idle = totals.idle - (since?.idle ?? 0);
+    const active = totals.active - (since?.active ?? 0);
+    return { idle, active, utilization: active / (idle + active) };
+  });
+  return totals;
+}
+
+test('the timeout doubles after each failure of a busy process, and is reset by an answer or an idle failure', async () => {
+  const loop = fakeEventLoop();
+  const busyFailure = async () => {
+    loop.active += 60;
+    loop.idle += 40;
     throw new Error('too late');
   };
-  const wait = () => sleep(100).then(() => Promise.reject(new Error('nobody answers')));
-  for (const outcome of [toil, toil, toil, toil, toil, toil, wait, toil, async () => {}, wait]) {
-    await sleep(1); // each in a turn of its own
-    await ask(outcome);
+  const idleFailure = async () => {
+    loop.active += 40;
+    loop.idle += 60;
+    throw new Error('nobody answers');
+  };
+  const answer = async () => {};
+  const busyFailures = Array.from({ length: 6 }, () => busyFailure);
+  const outcomes = [...busyFailures, idleFailure, busyFailure, answer, idleFailure];
+
+  const lookupTimeout = new LookupTimeout();
+  const times: (number | undefined)[] = [];
+  for (const outcome of outcomes) {
+    const lookup = lookupTimeout.within(({ timeoutMs }) => {
+      times.push(timeoutMs);
+      return outcome();
+    });
+    await lookup.catch(() => {});
   }
   expect(times).toEqual([2_000, 4_000, 8_000, 16_000, 32_000, 32_000, 32_000, 2_000, 4_000, 2_000]);
+});
+
+test('a process that has only computed counts as busy on the real event loop', () => {
+  const before = performance.eventLoopUtilization();
+  for (const end = performance.now() + 5; performance.now() < end;);
+  expect(wasBusySince(before)).toBe(true);
 });
