@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddresses } from '@synod/cluster';
+import { defaultTiming } from '@synod/register';
 import { startRegisterServer, type RegisterServer, type RegisterServerOptions } from '@synod/register-server';
 import { loadRegisterConfig, type RegisterConfig } from '@synod/tokens';
 import { RegisterConnection } from '@synod/transport/client';
@@ -9,6 +10,11 @@ import { RegisterConnection } from '@synod/transport/client';
 export interface RegisterServersOptions {
   /** Written by S1, read by S1 and S2; S3 has nothing to do with them. */
   readonly tokens: readonly string[];
+  /**
+   * How long an operation waits for a majority. The default is a minute, because a stall of the disk or of this process
+   * can exceed the 2 s of a deployed server.
+   */
+  readonly noQuorumMs?: number;
 }
 
 /**
@@ -18,25 +24,28 @@ export interface RegisterServersOptions {
 export class RegisterServers {
   readonly folder: string;
   readonly #config: RegisterConfig;
+  readonly #noQuorumMs: number;
   readonly #running = new Map<string, RegisterServer>();
 
-  static async start({ tokens }: RegisterServersOptions): Promise<RegisterServers> {
+  static async start({ tokens, noQuorumMs = 60_000 }: RegisterServersOptions): Promise<RegisterServers> {
     const folder = await mkdtemp(join(tmpdir(), 'synod-registers-'));
     const addresses = await freeAddresses(3);
     const [writer, reader] = addresses;
     const scheme = tokens.map((token) => ({ token, writer, readers: [reader] }));
     await writeFile(join(folder, 'tokens.yaml'), JSON.stringify(scheme));
     await writeFile(join(folder, 'cluster.yaml'), JSON.stringify(clusterOf(addresses)));
-    const servers = new RegisterServers(folder, await loadRegisterConfig(join(folder, 'cluster.yaml')));
+    const config = await loadRegisterConfig(join(folder, 'cluster.yaml'));
+    const servers = new RegisterServers(folder, config, noQuorumMs);
     const ids = servers.#config.servers.map(({ id }) => id);
     await Promise.all(ids.map((id) => servers.start(id)));
     await Promise.all(ids.map((id) => servers.ready(id)));
     return servers;
   }
 
-  private constructor(folder: string, config: RegisterConfig) {
+  private constructor(folder: string, config: RegisterConfig, noQuorumMs: number) {
     this.folder = folder;
     this.#config = config;
+    this.#noQuorumMs = noQuorumMs;
   }
 
   addressOf(id: string): string {
@@ -50,6 +59,8 @@ export class RegisterServers {
   }
 
   async start(id: string, options: Partial<RegisterServerOptions> = {}): Promise<void> {
+    // A server has no option for this, and copies the default when it starts. Jest loads the module anew for each file.
+    Object.assign(defaultTiming, { noQuorumMs: this.#noQuorumMs });
     const usual = { config: this.#config, id, dataDirectory: join(this.folder, id), allowFaults: id !== 'S3' };
     this.#running.set(id, await startRegisterServer({ ...usual, ...options }));
   }

@@ -16,7 +16,8 @@ const ids = ['S1', 'S2', 'S3'];
 let servers: RegisterServers;
 let client: SynodClient;
 beforeEach(async () => {
-  servers = await RegisterServers.start({ tokens: ['7'] });
+  // A server that is cut off must report that before the command gives up on it.
+  servers = await RegisterServers.start({ tokens: ['7'], noQuorumMs: 2_000 });
   client = connect({ servers: ids.map((id) => servers.addressOf(id)), prefer: 'S1' });
 });
 afterEach(() => {

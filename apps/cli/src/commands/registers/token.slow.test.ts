@@ -219,18 +219,21 @@ describe('where one server is silent', () => {
 });
 
 test('without a majority a write is of unknown outcome, and a read did not happen', async () => {
-  await servers.stop('S2');
+  const impatient = await RegisterServers.start({ tokens: ['101'], noQuorumMs: 2_000 });
   try {
-    const written = await token('write', '101', ...domain, '--json', ...servers.at('S1'));
+    // After its first write, a writer skips the read phase, whose failure would be definite.
+    await token('write', '101', ...domain, ...impatient.at('S1'));
+    await impatient.stop('S2');
+    const written = await token('write', '101', ...domain, '--json', ...impatient.at('S1'));
     expect(written.code).toBe(exitCodes.unknown);
     expect(written.stderr).toMatch(/^synod: outcome unknown: no majority .*\n$/);
     expect(JSON.parse(written.stdout)).toMatchObject({ error: { code: 'no_quorum', definite: false } });
-    const read = await token('read', '101', ...servers.at('S1'));
+    const read = await token('read', '101', ...impatient.at('S1'));
     expect(read).toMatchObject({
       code: exitCodes.unreachable,
       stderr: expect.stringMatching(/^synod: no majority .*\n$/),
     });
   } finally {
-    await servers.start('S2');
+    await impatient.close();
   }
 });
