@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { freeAddresses } from '@synod/server/testing';
 import type { WatchedEvent } from '@synod/transport/client';
+import { isAboutSpeed } from '../../../packages/server/test/speed-events.js';
 import { brief, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
@@ -86,7 +87,7 @@ test('who watches events sees those from before, then each as it happens, transf
   await workspace.transfer('S2', 'S3', 95n);
   const seen = [show(first)];
   for await (const watched of events) {
-    seen.push(show(watched));
+    if (!isAboutSpeed(watched.event.kind)) seen.push(show(watched));
     if (watched.event.kind === 'round-ended') break;
   }
   expect(seen).toEqual(

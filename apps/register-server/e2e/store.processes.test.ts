@@ -6,6 +6,7 @@ import { startServer } from '@synod/server';
 import { Counter } from '@synod/server/testing';
 import { loadRegisterConfig, type RegisterConfig } from '@synod/tokens';
 import type { RegisterServerOptions } from '../src/index.js';
+import { isAboutSpeed } from '../../../packages/server/test/speed-events.js';
 import { abc, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
@@ -133,7 +134,7 @@ test('a node that has lost its store recovers it from its peers, and logs the re
   expect(await workspace.keysAt('S3')).toEqual(['config/colour', 'config/size']);
   const kinds: string[] = [];
   for await (const { event } of workspace.at('S3').node.watchEvents({ last: 100 })) {
-    kinds.push(event.kind);
+    if (!isAboutSpeed(event.kind)) kinds.push(event.kind);
     if (event.kind === 'server-ready') break;
   }
   expect(kinds.filter((kind) => !kind.startsWith('link-') && kind !== 'server-started')).toEqual([
