@@ -59,7 +59,8 @@ export class RegisterServers {
   }
 
   async start(id: string, options: Partial<RegisterServerOptions> = {}): Promise<void> {
-    // A server has no option for this, and copies the default when it starts. Jest loads the module anew for each file.
+    // `startRegisterServer` has no option for the quorum timeout, so this changes the default that it reads at startup.
+    // Other test files are not affected, because Jest gives each its own module registry.
     Object.assign(defaultTiming, { noQuorumMs: this.#noQuorumMs });
     const usual = { config: this.#config, id, dataDirectory: join(this.folder, id), allowFaults: id !== 'S3' };
     this.#running.set(id, await startRegisterServer({ ...usual, ...options }));
