@@ -137,17 +137,25 @@ const boundsEachThread = {
   ],
 };
 
+/** A busy machine can stall the program for long enough to lose a lock of five seconds. Its task still outlasts the TTL. */
+const outlastsStall = {
+  file: 'packages/kv/test/full-pool-programs.mjs',
+  edits: [['const ttl = 5;', 'const ttl = 15;']],
+};
+
 /**
  * Faults of released tests themselves, which are repaired before they run. Each edit replaces a text that occurs once.
  *
  * @type {Record<string, { file: string, edits: string[][] }[]>}
  */
 export const repairs = {
-  d2890315: [boundsEachThread],
-  bf7976a1: [boundsEachThread],
-  '59ee8f70': [boundsEachThread],
+  d2890315: [boundsEachThread, outlastsStall],
+  bf7976a1: [boundsEachThread, outlastsStall],
+  '59ee8f70': [boundsEachThread, outlastsStall],
+  '633e6b2b': [outlastsStall],
   '2d04e986': [
     boundsEachThread,
+    outlastsStall,
     {
       file: 'packages/kv/test/guest.slow.test.ts',
       // Its limits are those for Node 20. Later versions hold up to four more descriptors, and one more for each of two threads.

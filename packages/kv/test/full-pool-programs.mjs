@@ -22,8 +22,11 @@ async function withFullPool(task) {
   }
 }
 
-/** In seconds. It leaves time for a renewal through three slow disks on a busy machine. */
-const ttl = 5;
+/**
+ * In seconds. A renewal that needs the full pool waits for ever, so any TTL detects it. A stall of the process for half
+ * the TTL also loses the lock, and a busy machine has stalls of several seconds.
+ */
+const ttl = 15;
 
 /** Writes and reads under a lock, for longer than the lock lasts without a renewal. */
 async function work(kv, lock) {

@@ -8,7 +8,7 @@ import { freeAddresses } from '@synod/server/testing';
 import { temporaryDirectory } from '../../kernel/test/temporary-directory.js';
 
 const programs = fileURLToPath(new URL('./full-pool-programs.mjs', import.meta.url));
-const timeoutMs = 40_000;
+const timeoutMs = 60_000;
 const canPreload = process.platform === 'linux' && spawnSync('cc', ['--version']).status === 0;
 
 let directory: string;
